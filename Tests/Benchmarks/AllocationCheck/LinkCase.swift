@@ -72,8 +72,8 @@ final class LinkCase {
         return Int(allocation_counter_end())
     }
 
-    /// The fewest allocations in one of five windows, and how many packets and repairs were in it: where the thread is held
-    /// up a packet is lost for good, and to tell of it takes a text.
+    /// The fewest allocations in one of five windows, and how many packets and repairs were in it: where the thread is
+    /// stalled a packet is lost for good, and to report it takes a text.
     func measure() -> (allocations: Int, packetCount: Int, repairCount: Int) {
         var best = (allocations: Int.max, packetCount: 0, repairCount: 0)
         for _ in 0..<5 {

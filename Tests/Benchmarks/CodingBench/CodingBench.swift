@@ -54,7 +54,7 @@ import Glibc
             && parity == 0
     }
 
-    /// Holes over the whole grid with sliding windows, in percent of those with blocks at the same even rate.
+    /// Gaps over the whole grid with sliding windows, in percent of those with blocks at the same even rate.
     private static func gridShare(overhead: Int, seeds: Range<UInt64>) -> Int {
         var sums = (window: 0, block: 0)
         for run in runs(overhead: overhead) {
@@ -81,7 +81,7 @@ import Glibc
     private static let bursts = [2, 5, 10, 20]
     private static let seeds: Range<UInt64> = 1..<9
 
-    /// Holes of each code over the grid, in 20 ms windows per 10,000.
+    /// Gaps of each code over the grid, in 20 ms windows per 10,000.
     private static func grid() {
         print("20 ms windows with a hole, per 10,000; 8 Mbit/s, every packet within the delay or lost")
         for overhead in [100_000, 200_000, 300_000] {
@@ -114,7 +114,7 @@ import Glibc
         }
     }
 
-    /// Windows with a hole by the two coders at equal overhead, rate and delay, in percent.
+    /// Windows with a gap by the two coders at equal overhead, rate and delay, in percent.
     private static func blocks() {
         print("20 ms windows with a hole, percent; 8 Mbit/s, every packet within 200 ms or lost")
         print("| overhead | loss | burst | sliding windows | Reed–Solomon | fewer |")

@@ -5,7 +5,7 @@ import FreshetWire
 
 /// What one run of one code over one link gives.
 struct LossResult {
-    /// Windows of 20 ms, and those of them with a hole after repair.
+    /// Windows of 20 ms, and those of them with a gap after repair.
     var windows = 0
     var gaps = 0
     /// Packets sent, lost on the link, and lost after repair.

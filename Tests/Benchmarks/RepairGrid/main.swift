@@ -3,9 +3,9 @@ import FreshetOverlay
 import FreshetStages
 import RepairLoop
 
-// repair-grid [PACKETS] [SEED] [freshet|parity|rist|ranges] [NAME] [STANDSTILL]: the residual loss and the cost of
-// repair over the grid of losses, bursts, latencies and round trips. With links that hold everything back ten times a
-// second for STANDSTILL microseconds.
+// repair-grid [PACKETS] [SEED] [freshet|parity|rist|ranges] [NAME] [STALL]: the residual loss and the cost of repair over
+// the grid of losses, bursts, latencies and round trips. With links that hold everything back ten times a second for STALL
+// microseconds.
 let arguments = CommandLine.arguments
 let packets = arguments.count > 1 ? Int(arguments[1]) ?? 100_000 : 100_000
 let seed = arguments.count > 2 ? UInt64(arguments[2]) ?? 1 : 1

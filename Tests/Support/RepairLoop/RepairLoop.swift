@@ -23,7 +23,7 @@ public struct RepairLoop: ~Copyable {
         public var rate: Int64 = 760
         /// How many media packets.
         public var packets = 100_000
-        /// All chance.
+        /// All randomness.
         public var seed: UInt64 = 1
         /// The source shows heartbeats, so Freshet's requests are used; else RIST's.
         public var isFreshet = true
@@ -192,7 +192,7 @@ public struct RepairLoop: ~Copyable {
         }
     }
 
-    /// When what would come at `instant` does, with the standstills.
+    /// When what would come at `instant` does, with the stalls.
     private func released(_ instant: Instant) -> Instant {
         let phase = instant.nanoseconds % 100_000_000
         return phase < scenario.stall.count

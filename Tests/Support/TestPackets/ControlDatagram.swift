@@ -5,8 +5,8 @@ package import FreshetWire
 package struct ControlDatagram {
     package var bytes: [UInt8]
 
-    /// A report of `ssrc`; with a heartbeat when `highest` is given, which may say that requests are answered, with a
-    /// goodbye when asked.
+    /// A report of `ssrc`; with a heartbeat when `highest` is given, which may say that requests are answered, with a BYE
+    /// when asked.
     package init(
         ssrc: UInt32, highest: Int64? = nil, count: UInt64 = 0, retransmits: Bool = false,
         isBye: Bool = false

@@ -12,7 +12,7 @@ public enum HostStalls {
 
     private static let counter = Atomic<Int>(0)
 
-    /// Standstills seen since the first call, on any processor.
+    /// Stalls seen since the first call, on any processor.
     public static var count: Int {
         _ = watches
         return counter.load(ordering: .relaxed)

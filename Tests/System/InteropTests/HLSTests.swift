@@ -54,7 +54,7 @@ struct HLSTests {
         player.output.split(separator: "\n").count { $0.hasPrefix("0,") }
     }
 
-    @Test func `Chromium plays video and sound as the first viewer of a channel with LATM and long GOPs`()
+    @Test func `Chromium plays video and audio as the first viewer of a channel with LATM and long GOPs`()
         async throws
     {
         try await Turnstile.shared.pass {

@@ -132,7 +132,7 @@ import TestSupport
         #expect(try await watch.stop().status == 0)
     }
 
-    @Test func `A port in use and a wrong address are told in one sentence`() async throws {
+    @Test func `A port in use and a wrong address are reported in one sentence`() async throws {
         let place = Place.local()
         let server = try HTTPServeTests.serve(place)
         try await HTTPServeTests.answers(place)

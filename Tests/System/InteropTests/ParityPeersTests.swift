@@ -8,8 +8,8 @@ import Testing
 struct ParityPeersTests {
     private let caps = "application/x-rtp,media=video,clock-rate=90000,encoding-name=MP2T,payload=33"
 
-    /// A network in which datagrams to `entry` arrive at `place`: media with losses, parity whole. With this
-    /// seed the losses are such that a matrix of five by five mends them all.
+    /// A network in which datagrams to `entry` arrive at `place`: media with losses, parity whole. With this seed the
+    /// losses are such that a matrix of five by five recovers them all.
     private struct Lossy {
         let network: Namespace
         let place = Place.local()
@@ -61,7 +61,7 @@ struct ParityPeersTests {
         #expect(recovered >= 20, "only \(recovered) packets were mended")
     }
 
-    @Test("What GStreamer protects, Freshet mends")
+    @Test("What GStreamer protects, Freshet recovers")
     func gstreamerToFreshet() async throws {
         try await Turnstile.shared.pass {
             let scratch = try Scratch()
@@ -93,7 +93,7 @@ struct ParityPeersTests {
         }
     }
 
-    @Test("What Freshet protects, GStreamer mends")
+    @Test("What Freshet protects, GStreamer recovers")
     func freshetToGStreamer() async throws {
         try await Turnstile.shared.pass {
             let scratch = try Scratch()
@@ -132,12 +132,12 @@ struct ParityPeersTests {
         }
     }
 
-    @Test("What FFmpeg protects, Freshet mends")
+    @Test("What FFmpeg protects, Freshet recovers")
     func ffmpegToFreshet() async throws {
         try await Turnstile.shared.pass {
             let scratch = try Scratch()
             let input = try clip(scratch)
-            // FFmpeg muxes anew; without losses it is seen what.
+            // FFmpeg remuxes; without losses it is seen what.
             for (name, loss) in [("whole", "loss=0"), ("mended", "loss=5%")] {
                 let lossy = try await Lossy(loss: loss)
                 let recorder = try await lossy.record(scratch.file(name), scratch.file(name + ".stats"))

@@ -29,7 +29,7 @@ enum Peers {
         ["multicat"] + (scheme == "udp" ? ["-u"] : []) + ["@\(place.address):\(place.port)", output]
     }
 
-    /// FFmpeg copies bare UDP as it came; RTP it takes apart and puts together anew.
+    /// FFmpeg copies raw UDP as it came; RTP it takes apart and puts together again.
     static func ffmpegReceive(_ place: Place, _ scheme: String, _ output: String) -> [String] {
         let start = ["ffmpeg", "-hide_banner", "-nostdin", "-loglevel", "error", "-y"]
         let address = "\(scheme)://\(place.host):\(place.port)"
@@ -45,7 +45,7 @@ enum Peers {
         ]
     }
 
-    /// VLC dumps bare UDP as it came; RTP it takes apart and puts together anew. Run it as a user, not as root.
+    /// VLC dumps raw UDP as it came; RTP it takes apart and puts together again. Run it as a user, not as root.
     static func vlcReceive(_ place: Place, _ scheme: String, _ output: String) -> [String] {
         let start = ["cvlc", "-q", "--no-dbus", "\(scheme)://@\(place.host):\(place.port)"]
         if scheme == "udp" { return start + ["--demux", "dump", "--demuxdump-file", output] }
@@ -73,7 +73,7 @@ enum Peers {
         ]
     }
 
-    /// FFmpeg muxes anew. (Told to copy bytes, it sends datagrams that end inside a TS packet.)
+    /// FFmpeg remuxes. (Told to copy bytes, it sends datagrams that end inside a TS packet.)
     static func ffmpegSend(_ input: String, _ place: Place, _ scheme: String) -> [String] {
         let address = "\(scheme)://\(place.host):\(place.port)?pkt_size=1316"
         return [
@@ -83,7 +83,7 @@ enum Peers {
             + ["-f", scheme == "udp" ? "mpegts" : "rtp_mpegts", address]
     }
 
-    /// VLC muxes anew.
+    /// VLC remuxes.
     static func vlcSend(_ input: String, _ place: Place, _ scheme: String) -> [String] {
         let output =
             scheme == "udp"

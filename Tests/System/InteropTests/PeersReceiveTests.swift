@@ -94,7 +94,7 @@ struct PeersReceiveTests {
     }
 
     @Test(
-        "Players get every picture of a smoothed stream with its sound in step, also when they join late",
+        "Players get every picture of a smoothed stream with its audio in step, also when they join late",
         .rerunAfterStall, arguments: [ExactPeer.ffmpeg, .vlc, .gstreamer], [false, true])
     func smoothed(peer: ExactPeer, isLate: Bool) async throws {
         try await Turnstile.shared.pass {
@@ -129,13 +129,13 @@ struct PeersReceiveTests {
         }
     }
 
-    /// `output` has a run of at least twelve seconds of the pictures of `input` played twice, and sound at the same times.
+    /// `output` has a run of at least twelve seconds of the pictures of `input` played twice, and audio at the same times.
     private func expectInStep(_ output: String, with input: String) async throws {
         let sent = try await (Frames.decodedVideo(of: input)[0], Frames.codedAudio(of: input)[0])
         let got = try await (Frames.decodedVideo(of: output)[0], Frames.codedAudio(of: output)[0])
         let pictures = Array(got.0.hashes.dropLast(4))
         timing { #expect(pictures.count >= 300 && isStretch(pictures, of: sent.0.hashes + sent.0.hashes)) }
-        // A frame of sound that the input has only once tells how far the output's times are from the input's.
+        // An audio frame that the input has only once tells how far the output's times are from the input's.
         func shifts(_ got: Frames, _ sent: Frames) -> [Double] {
             zip(got.hashes, got.times).compactMap { hash, time in
                 guard let index = sent.hashes.firstIndex(of: hash), sent.hashes.lastIndex(of: hash) == index

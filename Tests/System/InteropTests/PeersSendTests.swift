@@ -50,7 +50,7 @@ struct PeersSendTests {
                     scratch.file("stats"),
                 ])
             try await place.isHeard(by: recorder)
-            // Where the sender muxes anew, GStreamer beside us writes down what really was on the wire.
+            // Where the sender remuxes, GStreamer beside us writes down what really was on the wire.
             let witnessed = scratch.file("witness.ts")
             let command = Peers.gstreamerReceive(place, sender.scheme, witnessed)
             let witness =

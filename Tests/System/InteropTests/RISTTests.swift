@@ -78,9 +78,9 @@ struct RISTTests {
         }
     }
 
-    /// What is wrong with what arrived of what another program sent; `nil` when it is the stream without a hole. The
-    /// other programs swallow the first datagrams until both ends know each other, and do not say when a stream has
-    /// ended, so that nobody misses a lost last one.
+    /// What is wrong with what arrived of what another program sent; `nil` when it is the stream without a gap. The other
+    /// programs swallow the first datagrams until both ends know each other, and do not say when a stream has ended, so
+    /// that nobody misses a lost last one.
     private func fault(_ input: String, _ output: String) throws -> String? {
         let sent = try Data(contentsOf: URL(fileURLWithPath: input))
         let got = FileManager.default.contents(atPath: output) ?? Data()

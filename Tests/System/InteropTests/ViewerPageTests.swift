@@ -180,7 +180,7 @@ struct ViewerPageTests {
     }
 
     @Test
-    func `a phone's page has the title, sound by a tap, keys and full screen, and says when it has ended`()
+    func `a phone's page has the title, audio by a tap, keys and full screen, and says when it has ended`()
         async throws
     {
         let network = try await Namespace()

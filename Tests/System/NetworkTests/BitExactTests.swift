@@ -81,7 +81,7 @@ struct BitExactTests {
         "It arrives bit by bit over UDP, IPv6, source-specific groups, unicast and broadcast",
         .rerunAfterStall,
         arguments: Way.allCases, ["programmes.ts", "cbr-8.ts"])
-    func ways(way: Way, name: String) async throws {
+    func transports(way: Way, name: String) async throws {
         try await Turnstile.shared.pass {
             let input = try await TestMedia.generated(name)
             let place = way.place()
@@ -147,7 +147,7 @@ struct BitExactTests {
         }
     }
 
-    @Test("One sender serves a group, an address and a bare UDP group at once")
+    @Test("One sender serves a group, an address and a raw UDP group at once")
     func manyDestinations() async throws {
         try await Turnstile.shared.pass {
             let input = try await TestMedia.generated("single.ts")
@@ -173,8 +173,8 @@ struct BitExactTests {
         }
     }
 
-    @Test("On a way that is narrower than the packets they come in fragments")
-    func narrowWay() async throws {
+    @Test("On a path that is narrower than the packets they come in fragments")
+    func narrowPath() async throws {
         try await Turnstile.shared.pass {
             let input = try await TestMedia.generated("single.ts")
             let place = Place.local()

@@ -36,7 +36,7 @@ struct DamageTests {
             timing { #expect(found == nil, "\(found ?? "") \(ended)") }
             let counted = try Statistics(scratch.file("stats"))
             timing { #expect(counted["lost"] == 0) }
-            // The rest the kernel had no room for.
+            // The rest the kernel had no space for.
             #expect(counted["malformed"] + counted["foreign"] > 10_000)
             #expect(after < before + 2_000_000, "\(before) bytes grew to \(after)")
         }

@@ -55,7 +55,7 @@ struct FrameTests {
             #expect(
                 zip(times, times.dropFirst()).allSatisfy { $0 < $1 }, "\(name) as \(kind): time runs back")
         }
-        // One shift for all streams: picture and sound keep their offset, and each frame its distance to the first.
+        // One shift for all streams: video and audio keep their offset, and each frame its distance to the first.
         guard let first = pairs.first, let before = first.0.times.first, let after = first.1.times.first
         else {
             Issue.record("\(name) as \(kind) has no frames")

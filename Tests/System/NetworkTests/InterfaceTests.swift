@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Interfaces, addresses and routes change while a stream goes on: a VPN that is made anew, a cable for a wireless link, a
+/// Interfaces, addresses and routes change while a stream goes on: a VPN that is made again, a cable for a wireless link, a
 /// provider who gives another address every night.
 @Suite(.timeLimit(.minutes(10)))
 struct InterfaceTests {
@@ -49,7 +49,7 @@ struct InterfaceTests {
                 try Statistics(scratch.file("stats"))["parityIn"] > parity
             }
             try await sender.stop()
-            // Only the sender's goodbye ends it.
+            // Only the sender's BYE ends it.
             let recorded = try await recorder.end(within: 10)
             #expect(recorded.status == 0, "\(recorded)")
         }
@@ -95,7 +95,7 @@ struct InterfaceTests {
     }
 
     @Test("A sender whose host gets another address or route sends from there", arguments: Change.allCases)
-    func wayChanges(change: Change) async throws {
+    func routeChanges(change: Change) async throws {
         try await Turnstile.shared.pass {
             let (scratch, network) = (try Scratch(), try await Namespace())
             let host = try network.start("unshare", ["-n", "sleep", "100"])

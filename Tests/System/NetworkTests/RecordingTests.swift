@@ -216,7 +216,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("A source that takes another's place is told in a log, the first one is not")
+    @Test("A source that takes another's place is reported in a log, the first one is not")
     func replacedSource() async throws {
         try await Turnstile.shared.pass {
             let (scratch, place) = (try Scratch(), Place.group())

@@ -14,9 +14,9 @@ struct RepairTests {
         var testDescription: String { "\(loss) lost" }
     }
 
-    // The latency leaves room for machines that are late: scripts/bench repair measures the short ones.
+    // The latency leaves space for machines that are late: scripts/bench repair measures the short ones.
     @Test(
-        "What a link loses is asked for again and comes in time, at no more than it may cost",
+        "What a link loses is retransmitted and comes in time, at no more than it may cost",
         arguments: [
             Point(loss: "1%", bytes: 1.08), Point(loss: "5%", bytes: 1.2), Point(loss: "10%", bytes: 1.5),
             Point(loss: "20%", bytes: 1.7),
@@ -46,7 +46,7 @@ struct RepairTests {
         }
     }
 
-    @Test("Where the latency fits itself, it is short at first and long enough when the way becomes longer")
+    @Test("Where the latency fits itself, it is short at first and long enough when the path becomes longer")
     func latency() async throws {
         try await Turnstile.shared.pass {
             let input = try await TestMedia.generated("cbr-8.ts")
@@ -147,7 +147,7 @@ struct RepairTests {
             let network = try await Namespace(hasBroadcast: true)
             let place = Place.group()
             let url = "rtp://\(place.host):\(place.port)?interface=v0"
-            // What comes while the member is stopped, its buffer has no room for.
+            // What comes while the member is stopped, its buffer has no space for.
             let chain = """
                 multicast-receive url=\(url) buffer=100000 timeout=8s latency=800ms ! reorder latency=800ms ! \
                 depacketize ! file path=\(scratch.file("out.ts"))
@@ -175,7 +175,7 @@ struct RepairTests {
         }
     }
 
-    @Test("Where nobody is to ask aloud, digests tell the designated receiver what is missing")
+    @Test("Where nobody is to multicast NACKs, digests tell the designated receiver what is missing")
     func digests() async throws {
         try await Turnstile.shared.pass {
             let input = try await TestMedia.generated("cbr-8.ts")

@@ -61,7 +61,7 @@ struct SenderTests {
         let padded = packets.map { size == 192 ? extra + $0 : $0 + extra }
         for (number, start) in stride(from: 0, to: 700, by: perDatagram).enumerated() {
             let payload = padded[start..<min(700, start + perDatagram)].flatMap { $0 }
-            // The numbers begin anew on the way.
+            // The numbers restart on the way.
             source.send((isRTP ? header(number % 60, timestamp: number) : []) + payload)
             // Not a suspension: waiting for a thread again could take so long that it is an outage.
             usleep(1000)

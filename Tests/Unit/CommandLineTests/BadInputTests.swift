@@ -83,7 +83,7 @@ struct BadInputTests {
         }
     }
 
-    @Test("A place that cannot be written, and a full disk")
+    @Test("A path that cannot be written, and a full disk")
     func disks() async throws {
         try await expect(1, ["/no/such/folder"], from: ["record", group, "/no/such/folder/out.ts"])
         try await expect(1, ["/dev is a folder"], from: ["record", group, "/dev"])

@@ -65,7 +65,7 @@ struct CoordinateTests {
         _ = try await coordinator.stop()
     }
 
-    @Test("What is wrong with the words is told in one sentence")
+    @Test("What is wrong with the words is reported in one sentence")
     func usage() async throws {
         for (words, told) in [
             (["coordinate", "--depth", "99"], "1 to 15"),

@@ -6,7 +6,7 @@ import Testing
 @Suite(.serialized, .timeLimit(.minutes(10)))
 struct MuxRateTests {
     @Test(
-        "A padded transport stream has the same frames; a rate that is too low is told",
+        "A padded transport stream has the same frames; a rate that is too low is reported",
         arguments: [4_000_000, 100_000])
     func padded(rate: Int) async throws {
         let (input, scratch) = (TestMedia.clip("clip.ts"), try Scratch())

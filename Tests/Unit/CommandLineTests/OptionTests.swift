@@ -52,7 +52,7 @@ struct OptionTests {
         }
     }
 
-    @Test("What is overridden or has no effect is told")
+    @Test("What is overridden or has no effect is reported")
     func told() async throws {
         let ended = try await Freshet.run(
             "record", "udp://127.0.0.1:\(Place.local().port)?interface=lo", "/dev/null", "--timeout", "1h",

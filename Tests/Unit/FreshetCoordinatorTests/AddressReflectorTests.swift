@@ -15,7 +15,7 @@ import Testing
         return Array(bytes.prefix(count))
     }
 
-    /// What the mirror answers to `asked`, and with how many bytes.
+    /// What the reflector answers to `asked`, and with how many bytes.
     private func answer(_ asked: [UInt8], from address: PeerAddress) -> (LinkMessage?, byteCount: Int) {
         var bytes = [UInt8](repeating: 0, count: LinkMessage.byteCountLimit)
         var span = bytes.mutableSpan
@@ -36,7 +36,7 @@ import Testing
         #expect(told.0 == .located(Sighting(nonce: 77, address: home, cookie: cookie)))
     }
 
-    @Test func aCookieIsForOneAddressOneNonceAndOneMirror() throws {
+    @Test func aCookieIsForOneAddressOneNonceAndOneReflector() throws {
         let cookie = reflector.cookie(for: home, nonce: 77)
         let port = try #require(PeerAddress("192.0.2.1:5005"))
         #expect(reflector.cookie(for: port, nonce: 77) != cookie)
@@ -52,7 +52,7 @@ import Testing
         #expect(answer(short, from: home).byteCount == 0)
         let own = answer(bytes(.locate(nonce: 77)), from: home).0
         for message in [own, .hello(nonce: 1), .ping(token: 1, stamp: 2)].compactMap({ $0 }) {
-            // Mirrors do not talk to each other without end either.
+            // Reflectors do not talk to each other without end either.
             #expect(answer(bytes(message), from: home).byteCount == 0, "\(message)")
         }
         var random = PRNG(seed: 5)

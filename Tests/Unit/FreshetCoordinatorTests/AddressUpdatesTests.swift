@@ -3,7 +3,7 @@ import FreshetCoordinator
 import FreshetWire
 import Testing
 
-/// What the coordinator makes of where the mirrors saw its members.
+/// What the coordinator makes of where the reflectors saw its members.
 @Suite struct AddressUpdatesTests {
     private static let key = SipKey(low: 3, high: 4)
     private let bench = CoordinatorBench {
@@ -56,7 +56,7 @@ import Testing
         return offers
     }
 
-    @Test func behindANatAMemberIsALeafUntilBothMirrorsSeeItAtOneAddress() throws {
+    @Test func behindANatAMemberIsALeafUntilBothReflectorsSeeItAtOneAddress() throws {
         _ = bench.join(.source)
         let viewer = joinInside()
         #expect(record(viewer)?.endpoint.reach == .closed && record(viewer)?.slots.limit == 0)
@@ -79,7 +79,7 @@ import Testing
         #expect(record(viewer)?.endpoint.isPortKnown == false)
     }
 
-    @Test func oneMirrorAloneProvesNothingOfANat() {
+    @Test func oneReflectorAloneProvesNothingOfANat() {
         _ = bench.join(.source)
         let viewer = joinInside()
         seen(viewer, at: [40_000])
@@ -164,8 +164,9 @@ import Testing
         #expect(inside.first == PeerAddress("192.168.0.3:5004"))
     }
 
-    /// A ticket names the port as soon as it is known; at the host alone only the first tickets are good.
-    @Test func ticketsVouchForThePortWhereItIsKnown() throws {
+    /// An admission token names the port as soon as it is known; at the host alone only the first admission tokens are
+    /// good.
+    @Test func admissionTokensVouchForThePortWhereItIsKnown() throws {
         let source = bench.join(.source)
         let viewer = joinInside()
         let key = SipKey(low: 1, high: 2).derived(for: UInt64(bench.member(source).number))
@@ -181,7 +182,7 @@ import Testing
         #expect(try ask().vouch == 0)
     }
 
-    @Test func thePortOfATicketIsTheOneThatWasSeen() throws {
+    @Test func thePortOfAnAdmissionTokenIsTheOneThatWasSeen() throws {
         let source = bench.join(.source, children: 1)
         let viewer = joinInside()
         let key = SipKey(low: 1, high: 2).derived(for: UInt64(bench.member(source).number))

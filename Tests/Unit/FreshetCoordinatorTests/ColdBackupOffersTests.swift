@@ -12,7 +12,7 @@ import Testing
         return nil
     }
 
-    @Test func `they have room, are outside the member's branch and behind no NAT, and the source is last`()
+    @Test func `they have space, are outside the member's branch and behind no NAT, and the source is last`()
         throws
     {
         let bench = CoordinatorBench()
@@ -41,7 +41,7 @@ import Testing
         #expect(seconds == [1, 3, 6, 12, 24, 48, 78])
     }
 
-    @Test func `another stream brings other tickets at once`() {
+    @Test func `another stream brings other admission tokens at once`() {
         let bench = CoordinatorBench()
         let source = bench.join(.source)
         let viewer = bench.join()

@@ -41,7 +41,7 @@ struct CongestionReviewTests {
         #expect(slots(bench, top) == 4)
     }
 
-    @Test("Viewers that were never well have no slots and convict no parent, until they recover")
+    @Test("Viewers that were never well have no slots and get no parent suspended, until they recover")
     func slowViewers() {
         let bench = CoordinatorBench()
         let (source, top) = (bench.join(.source, children: 1), bench.join())

@@ -30,7 +30,7 @@ import Testing
         bench.say(.report(message), connection)
     }
 
-    @Test func whoReportsIsToldSomeToMeasureTheWayTo() throws {
+    @Test func whoReportsIsToldSomeToMeasureThePathTo() throws {
         let bench = bench()
         let viewer = bench.join()
         #expect(surveys(bench.take(viewer)).isEmpty, "first of all it needs a parent")
@@ -42,7 +42,7 @@ import Testing
         #expect(!survey.landmarks.contains { $0.address == own })
     }
 
-    @Test func whoKnowsItsPlaceIsLeftInPeace() {
+    @Test func whoKnowsItsCoordinateIsLeftInPeace() {
         let bench = bench()
         let viewer = bench.join {
             $0.coordinate = NetworkCoordinate(x: 5, y: 5, height: 5, errorPerMille: 30)

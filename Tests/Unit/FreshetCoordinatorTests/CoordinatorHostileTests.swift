@@ -44,8 +44,8 @@ import Testing
         #expect(bench.coordinator.memberCount == 2)
     }
 
-    /// One child that complains of everybody convicts nobody; a second child's word does.
-    @Test func oneLiarConvictsNobody() throws {
+    /// One child that complains of everybody gets nobody suspended; a second child's word does.
+    @Test func oneLiarGetsNobodySuspended() throws {
         let bench = CoordinatorBench()
         _ = bench.join(.source, children: 1)
         let parent = bench.join(children: 8)

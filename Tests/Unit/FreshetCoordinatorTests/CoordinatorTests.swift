@@ -119,7 +119,7 @@ final class CoordinatorBench {
         #expect(bench.coordinator.primaries == [bench.member(viewer)])
     }
 
-    @Test func placesAndDepthAreNeverExceeded() {
+    @Test func slotsAndDepthAreNeverExceeded() {
         for stripes in [1, 4] {
             let bench = CoordinatorBench { $0.stripeCount = stripes }
             let source = bench.join(.source, children: 4)
@@ -141,7 +141,7 @@ final class CoordinatorBench {
 
     /// A full tree of 100 below fan-outs of 4 is 4 deep; one more level is granted.
     @Test(arguments: [true, false])
-    func aHundredWithFourPlacesEachAreFiveDeepAtMost(startTogether: Bool) {
+    func aHundredWithFourSlotsEachAreFiveDeepAtMost(startTogether: Bool) {
         for seed in UInt64(1)...10 {
             let bench = CoordinatorBench(seed: seed) { if startTogether { $0.waitForMembers = 100 } }
             _ = bench.join(.source, children: 4)
@@ -182,7 +182,7 @@ final class CoordinatorBench {
         #expect(found.max().map { $0 <= 5 } == true, "\(found)")
     }
 
-    @Test func whatAMemberMeasuresTakesPlacesAwayAndGivesNone() {
+    @Test func whatAMemberMeasuresTakesSlotsAwayAndGivesNone() {
         let bench = CoordinatorBench()
         let source = bench.join(.source, children: 1)
         let thin = bench.join(children: 0)
@@ -439,7 +439,7 @@ final class CoordinatorBench {
         }
     }
 
-    @Test func aSourceThatBeginsAnewTakesThePlaceOfTheOneBefore() {
+    @Test func aSourceThatRestartsTakesThePlaceOfTheOneBefore() {
         let bench = CoordinatorBench()
         let first = bench.join(.source)
         let former = bench.join()

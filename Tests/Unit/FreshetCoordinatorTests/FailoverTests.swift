@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test func `and then its silent relays go with it, so that none of them is given its place`() throws {
+    @Test func `and then its silent relays go with it, so that none of them is given its slot`() throws {
         let bench = CoordinatorBench()
         _ = bench.join(.source, children: 1)
         let viewers = (0..<8).map { _ in bench.join(children: 1) }
@@ -80,7 +80,7 @@ import Testing
         }
     }
 
-    @Test func aSilenceThatEndsConvictsNobody() {
+    @Test func aSilenceThatEndsGetsNobodySuspended() {
         let bench = CoordinatorBench()
         _ = bench.join(.source, children: 1)
         let relay = bench.join()
@@ -188,7 +188,7 @@ import Testing
 
     /// Places that those near the source leave go to the branches below them: backups are promised what is left, and a
     /// promise is none of a place that a branch needs.
-    @Test(arguments: 1...5) func branchesHaveTheirPlacesBeforeBackupsArePromisedAny(seed: Int) {
+    @Test(arguments: 1...5) func branchesHaveTheirSlotsBeforeBackupsArePromisedAny(seed: Int) {
         let bench = CoordinatorBench(seed: UInt64(seed)) {
             $0.moveBudgetPerSecond = 0
             $0.stripeCount = 4

@@ -29,7 +29,7 @@ struct HolderDirectoryTests {
     }
 
     @Test(
-        "Peers come before the source, those that reach furthest back first, each with a ticket under its own key"
+        "Peers come before the source, those that reach furthest back first, each with an admission token under its own key"
     )
     func order() throws {
         var bench = Bench()

@@ -107,7 +107,7 @@ import Testing
         #expect(bench.parent(late) == bench.member(source))
     }
 
-    @Test func `who comes back to a stream that is split otherwise is given new places at once`() {
+    @Test func `who comes back to a stream that is split otherwise is given new slots at once`() {
         for (former, present) in [(1, 4), (4, 1)] as [(UInt8, Int)] {
             let bench = CoordinatorBench { $0.stripeCount = present }
             let source = resume(70, .source, to: bench, stripeCount: former)
@@ -130,7 +130,7 @@ import Testing
         bench.say(.streamState(end), first)
         bench.coordinator.disconnected(first, now: bench.now)
         let early = [bench.join(), bench.join(.relay), bench.join(.standby)]
-        // Eras go by, and one of them loses its connection for a moment.
+        // Key periods go by, and one of them loses its connection for a moment.
         bench.pass(.seconds(130))
         for connection in early { bench.report(connection) }
         let back = comeBack(early[0], .viewer, to: bench)
@@ -187,7 +187,7 @@ import Testing
         #expect(bench.memberCount == 1 && bench.coordinator.record(of: bench.member(first)) != nil)
     }
 
-    @Test func `a source whose own input begins anew says so, and everybody is told`() {
+    @Test func `a source whose own input restarts says so, and everybody is told`() {
         let bench = CoordinatorBench()
         let source = bench.join(.source)
         let viewer = bench.join()

@@ -22,7 +22,7 @@ struct MemberEndpointTests {
         #expect(cone.alternateAddress(for: symmetric) == PeerAddress("10.0.0.2:5"))
     }
 
-    @Test func `a ticket names an unconfirmed port for two seconds only`() {
+    @Test func `an admission token names an unconfirmed port for two seconds only`() {
         let endpoint = behindNAT("10.0.0.2:5", ports: [])
         #expect(endpoint.admissionAddress(now: ModelBench.at(1_999)) == PeerAddress("192.0.2.1:5"))
         #expect(endpoint.admissionAddress(now: ModelBench.at(2_000)) == nil)

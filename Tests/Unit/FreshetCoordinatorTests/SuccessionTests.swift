@@ -5,7 +5,7 @@ import Testing
 @testable import FreshetCoordinator
 
 @Suite struct SuccessionTests {
-    /// The source and 81 viewers with room for three children each: four levels, the last of them half full.
+    /// The source and 81 viewers with space for three children each: four levels, the last of them half full.
     private func fill(_ bench: CoordinatorBench) -> [UInt32] {
         _ = bench.join(.source, children: 3)
         let viewers = (0..<81).map { _ in bench.join(children: 3) }

@@ -29,7 +29,7 @@ import Testing
         }
     }
 
-    @Test func whosePlaceIsTakenGoesLast() throws {
+    @Test func whoseSlotIsTakenGoesLast() throws {
         let (bench, slow, quick, below) = try exchanging()
         var order = [UInt32]()
         for _ in 0..<10 {
@@ -42,7 +42,7 @@ import Testing
         #expect(below.allSatisfy { bench.parent($0) == bench.member(quick) })
     }
 
-    @Test func whoLeavesAtOnceGivesThePlaceBack() throws {
+    @Test func whoLeavesAtOnceGivesTheSlotBack() throws {
         let (bench, slow, quick, below) = try exchanging()
         bench.say(.leave(LeaveMessage()), quick)
         bench.pass(.seconds(2))
@@ -50,7 +50,7 @@ import Testing
         #expect(below.allSatisfy { bench.parent($0) == bench.member(slow) })
     }
 
-    @Test func whoIsRefusedGivesThePlaceBack() throws {
+    @Test func whoIsRefusedGivesTheSlotBack() throws {
         let (bench, slow, quick, below) = try exchanging()
         let former = MovedMessage(
             stripes: StripeSet(0), from: bench.member(1), to: bench.member(slow + 1), reason: .refused)

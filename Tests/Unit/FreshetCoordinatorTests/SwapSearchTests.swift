@@ -66,7 +66,7 @@ extension CoordinatorBench {
         #expect(below.allSatisfy { bench.parent($0) == bench.member(slow) })
     }
 
-    @Test func whoIsAboutToLeaveGivesItsPlaceToNobody() {
+    @Test func whoIsAboutToLeaveGivesItsSlotToNobody() {
         let bench = CoordinatorBench {
             $0.reviewInterval = .milliseconds(100)
             $0.maturityInterval = .zero

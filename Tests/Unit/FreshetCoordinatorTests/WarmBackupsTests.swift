@@ -35,7 +35,7 @@ import Testing
         bench.coordinator.tree.setBackups(top, 0, to: Array(leaves.prefix(2)))
     }
 
-    @Test func aPlaceInEightIsKept() {
+    @Test func aSlotInEightIsKept() {
         let bench = CoordinatorBench()
         let viewers = fill(bench, viewers: 200, children: 8)
         #expect(viewers.map { bench.coordinator.tree.members[$0].slots.childCount }.max() == 7)
@@ -56,7 +56,7 @@ import Testing
         #expect((1...3).map { depth in depths.count { $0 == depth } } == [4, 12, 36])
     }
 
-    @Test func whoHasFewPlacesKeepsNone() {
+    @Test func whoHasFewSlotsKeepsNone() {
         let bench = CoordinatorBench { $0.backupCount = 0 }
         let viewers = fill(bench, viewers: 100, children: 3)
         #expect(viewers.map { bench.coordinator.tree.members[$0].slots.childCount }.max() == 3)
@@ -102,7 +102,7 @@ import Testing
         #expect(depthAfterFailure(bench, top) <= bench.coordinator.tree.targetDepth + 1)
     }
 
-    @Test func `a standby has children only once a relay fails, or when nobody else has a place`() {
+    @Test func `a standby has children only once a relay fails, or when nobody else has a slot`() {
         let bench = CoordinatorBench()
         _ = bench.join(.source, children: 3)
         let standby = bench.join(.standby, children: 50)

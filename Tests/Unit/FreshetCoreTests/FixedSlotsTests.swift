@@ -2,7 +2,7 @@ import FreshetCore
 import Testing
 
 @Suite struct FixedSlotsTests {
-    @Test func placesHoldOneElementEach() {
+    @Test func slotsHoldOneElementEach() {
         let pool = PacketPool(slotCount: 4)
         var slots = FixedSlots<Packet>(capacity: 4)
         check(slots.isEmpty(2))

@@ -45,7 +45,7 @@ import Testing
         #expect(error("'a\(end)b'") == "test.json5:1:1: this string has no closing quote")
     }
 
-    @Test func valuesKnowTheirPlace() throws {
+    @Test func valuesKnowTheirPosition() throws {
         let value = try parse("{\n  a: 1,\n  'ü': [ 2,\n 3 ] }")
         #expect(value["a"]?.location == TextLocation(file: "test.json5", line: 2, column: 6))
         guard case .array(let items)? = value["ü"]?.content else { return #expect(Bool(false), "no array") }
@@ -53,7 +53,7 @@ import Testing
         #expect(items[1].location == TextLocation(file: "test.json5", line: 4, column: 2))
     }
 
-    @Test func errorsNameThePlaceAndTheCause() {
+    @Test func errorsNameThePositionAndTheCause() {
         #expect(error("{ a: 1 b: 2 }") == "test.json5:1:8: expected ',' or '}', not 'b'")
         #expect(error("{ a 1 }") == "test.json5:1:5: ':' is missing after 'a'")
         #expect(error("[1, 2") == "test.json5:1:1: this '[' is not closed")

@@ -2,7 +2,7 @@ import FreshetCore
 import Testing
 
 @Suite struct PacketPoolTests {
-    @Test func slotsComeHomeWhenTheLastTicketIsDropped() {
+    @Test func slotsComeHomeWhenTheLastHandleIsDropped() {
         let pool = PacketPool(slotCount: 2)
         var first = pool.allocate()
         var second = pool.allocate()
@@ -19,7 +19,7 @@ import Testing
         return true
     }
 
-    @Test func aSharedPacketLivesAsLongAsItsLastTicket() {
+    @Test func aSharedPacketLivesAsLongAsItsLastHandle() {
         let pool = PacketPool(slotCount: 1)
         guard var packet = pool.allocate() else { return check(Bool(false)) }
         packet.append(byteCount: 3) { $0.storeBytes(of: 7, toByteOffset: 0, as: UInt8.self) }

@@ -30,7 +30,7 @@ import Testing
         check(Array(packet.unsafeBytes) == [4, 5])
     }
 
-    @Test func ticketsOfOneSlotSeeRangesOfTheirOwn() throws {
+    @Test func handlesOfOneSlotSeeRangesOfTheirOwn() throws {
         let whole = try packet([1, 2, 3, 4])
         var part = whole.share()
         part.removeFirst(2)
@@ -44,7 +44,7 @@ import Testing
         check(Array(packet.unsafeBytes) == [1, 9])
     }
 
-    @Test func anAttachmentIsReleasedOnceWithTheLastTicket() throws {
+    @Test func anAttachmentIsReleasedOnceWithTheLastHandle() throws {
         let counter = Counter()
         var packet = try packet([])
         packet.unsafeAttach(
@@ -63,7 +63,7 @@ import Testing
         var value = 0
     }
 
-    @Test func ticketsAreSixteenBytes() {
+    @Test func handlesAreSixteenBytes() {
         check(MemoryLayout<Packet>.size == 16)
         check(MemoryLayout<PacketInfo>.size <= 56)
     }

@@ -23,7 +23,7 @@ import Testing
         return parcel
     }
 
-    @Test func whatIsTradedKeepsItsBytesItsInfoAndItsPlaceInMemory() throws {
+    @Test func whatIsTradedKeepsItsBytesItsInfoAndItsAddressInMemory() throws {
         let (near, far) = (PacketPool(slotCount: 2, family: family), PacketPool(slotCount: 1, family: family))
         var parcel = try withdraw(from: PacketPool(slotCount: 1, family: family))
         var given = try packet(5, of: near)

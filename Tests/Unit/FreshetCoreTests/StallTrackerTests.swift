@@ -62,7 +62,7 @@ import Testing
         #expect(Self.span(tracker, since: 90, now: 10_000) == 50)
     }
 
-    @Test func aPictureAtATimeIsNoStandstill() {
+    @Test func aFrameAtATimeIsNoStall() {
         var tracker = StallTracker()
         for picture in 0..<100 {
             for packet in 0..<30 {

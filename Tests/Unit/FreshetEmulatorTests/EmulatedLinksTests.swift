@@ -64,7 +64,7 @@ import Testing
         #expect((100...180).contains(first.count))
     }
 
-    @Test func `what is under way is bounded, and what finds no room is counted`() throws {
+    @Test func `what is in flight is bounded, and what finds no space is counted`() throws {
         let links = EmulatedLinks(limit: 16, seed: 1, beginning: .zero)
         let link = links.add(configuration { $0.delay = .seconds(1) })
         for index in 0..<100 {
@@ -77,7 +77,7 @@ import Testing
         #expect(links.pool.usedCount == 0)
     }
 
-    @Test func `a damaged packet is a copy, the others' ticket stays as it was`() throws {
+    @Test func `a damaged packet is a copy, the others' handle stays as it was`() throws {
         let links = EmulatedLinks(limit: 64, seed: 1, beginning: .zero)
         let link = links.add(configuration { $0.corrupt = 1_000_000 })
         let original = try packet(9, links)
@@ -90,7 +90,7 @@ import Testing
         #expect(links.tally(link).corrupted == 1)
     }
 
-    @Test func `lateness is told by parts of a hundred`() {
+    @Test func `lateness is reported by parts of a hundred`() {
         var tally = LinkTally()
         for index in 0..<1000 { tally.noteLateness(.microseconds(index < 990 ? 30 : 900)) }
         tally.noteLateness(.milliseconds(50))

@@ -64,7 +64,7 @@ import Testing
         ("{ seed: 1 }", "the file defines no ports or proxies"),
         ("[]", "must be an object"),
     ])
-    func `a mistake is told, with its place`(text: String, message: String) {
+    func `a mistake is reported, with its position`(text: String, message: String) {
         #expect(error(text).contains(message), "\(error(text))")
     }
 }

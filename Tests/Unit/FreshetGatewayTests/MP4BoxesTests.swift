@@ -68,7 +68,7 @@ import Testing
         #expect(found.map(\.isStart) == [nil, true, false, false, true, false])
     }
 
-    @Test func everyFragmentOfSoundIsAStart() throws {
+    @Test func everyFragmentOfAudioIsAStart() throws {
         let bytes = Self.header(Self.track(1, "soun")) + Self.fragment(1, flags: 0x1010000)
         #expect(try #require(Self.pieces(bytes, 10)).last?.isStart == true)
     }

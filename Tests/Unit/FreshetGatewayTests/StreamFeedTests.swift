@@ -69,7 +69,7 @@ import Testing
         #expect(Self.feed(short, [1316]).missingCount == 1)
     }
 
-    @Test func `another source's counters begin anew, and nothing is missing`() {
+    @Test func `another source's counters restart, and nothing is missing`() {
         let pool = PacketPool(slotCount: 2)
         var feed: StreamFeed?
         // The same packets again: no counter goes on where it was.

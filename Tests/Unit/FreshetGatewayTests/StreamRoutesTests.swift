@@ -14,7 +14,7 @@ import Testing
         board.source.withLock { $0 = (ring, StreamFeed.Kind.bytes) }
     }
 
-    @Test func `one address cannot watch in all places, and has those back that it leaves`() throws {
+    @Test func `one address cannot watch in all slots, and has those back that it leaves`() throws {
         begin()
         let routes = StreamRoutes(board, limits: [ClientLimit(10)])
         var clients: [HTTPAnswer] = []
@@ -51,7 +51,7 @@ import Testing
         ("https://tv.test:8443", "tv.test", true, 403), ("http://tv.test", "tv.test", true, 403),
         ("null", "tv.test", true, 403),
     ])
-    func `a page of another origin needs a ticket to use a login`(
+    func `a page of another origin needs a feed token to use a login`(
         origin: String, host: String, hasLogin: Bool, status: Int
     ) throws {
         let routes = StreamRoutes(board, limits: [])
@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    @Test func `a ticket expires`() {
+    @Test func `a feed token expires`() {
         let feedTokens = FeedTokens()
         let first = feedTokens.current(at: .zero)
         #expect(

@@ -150,7 +150,7 @@ struct Contents: Equatable {
     }
 }
 
-/// Runs a medium through the room's own steps, without an engine.
+/// Runs a medium through the module's own steps, without an engine.
 final class Bench {
     /// What muxers told of.
     private(set) var muxerNotices: [String] = []

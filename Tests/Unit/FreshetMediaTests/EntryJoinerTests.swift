@@ -47,7 +47,7 @@ import Testing
         #expect(try Probe.steps("v", played).allSatisfy { abs($0 - 0.04) < 0.001 })
     }
 
-    @Test func `transcoded sound stays with its pictures`() throws {
+    @Test func `transcoded audio stays with its video`() throws {
         let click = "-f lavfi -i aevalsrc=between(t\\,0.2\\,0.25)*sin(3000*t):s=48000:d=0.593"
         let path = try clips.make("a.mkv", "\(Clips.video) \(click) -t 0.6 \(Clips.h264) -c:a flac")
         let sent = try send(options([path], rounds: 30)).path

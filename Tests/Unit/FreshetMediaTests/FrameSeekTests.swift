@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: ["a.mp4", "a.ts"])
-    func `a duration ends picture and sound together`(name: String) throws {
+    func `a duration ends video and audio together`(name: String) throws {
         let path = try clips.show(name, seconds: 4, "-bf 0")
         let played = try clips.play(options(path, start: 1000, duration: 2000))
         #expect(try Probe.pictures([played]) == Array(Probe.pictures([path])[25..<75]))

@@ -14,7 +14,7 @@ import Testing
             "", "-g 150", "-x264-params open-gop=1:bframes=2:b-adapt=0", "-c:v mpeg2video",
             "-c:v libx265 -x265-params log-level=none",
         ])
-    func `a recording that joins between keyframes has its pictures from the next, and all its sound`(
+    func `a recording that joins between keyframes has its pictures from the next, and all its audio`(
         ending: String, coding: String
     ) throws {
         let source = try Clips.read(clips.show("a.ts", seconds: 8, coding))
@@ -52,13 +52,13 @@ import Testing
         #expect(try (45...48).contains(Probe.frameCount("a", [options.path])))
     }
 
-    @Test func `sound that precedes a late video is kept`() throws {
+    @Test func `audio that precedes a late video is kept`() throws {
         let path = try clips.show("a.ts", seconds: 4, "-vf select=gt(t\\,2) -vsync passthrough")
         try Bench().record(Clips.read(path), .init(path: clips.path("out.mkv")))
         #expect(try Contents(clips.path("out.mkv")) == Contents(path))
     }
 
-    @Test func `sound is kept where no keyframe comes`() throws {
+    @Test func `audio is kept where no keyframe comes`() throws {
         let source = try Clips.read(clips.show("a.ts", seconds: 4, "-g 250"))
         let path = try clips.write("rest.ts", Array(source.dropFirst(source.count / 188 / 4 * 188)))
         try Bench().record(Clips.read(path), .init(path: clips.path("out.mkv")))

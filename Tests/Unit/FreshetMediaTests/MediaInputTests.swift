@@ -121,7 +121,7 @@ import Testing
         #expect(try Contents.times(stream, 0).count > 10)
     }
 
-    @Test func `a Matroska file that is cut short is told`() throws {
+    @Test func `a Matroska file that is cut short is reported`() throws {
         let path = try clips.make("a.mkv", "\(Clips.video) \(Clips.audio) \(Clips.h264) -c:a aac")
         let whole = try Clips.read(path)
         let cut = try clips.write("b.mkv", Array(whole.prefix(whole.count * 2 / 3)))

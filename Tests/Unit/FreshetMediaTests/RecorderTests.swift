@@ -133,7 +133,7 @@ import Testing
         #expect(readable >= 75)
     }
 
-    @Test(arguments: ["ts", "mkv"]) func aFullDiskIsToldInOneSentence(_ kind: String) throws {
+    @Test(arguments: ["ts", "mkv"]) func aFullDiskIsReportedInOneSentence(_ kind: String) throws {
         let source = try Clips.read(try clips.make("a.ts", Self.arguments))
         var options = Recorder.Options(path: "/dev/full")
         options.formatName = kind
@@ -142,7 +142,7 @@ import Testing
         #expect(error?.kind == .failure)
     }
 
-    @Test func aPlaceThatCannotBeWrittenIsTold() throws {
+    @Test func aPathThatCannotBeWrittenIsReported() throws {
         let error = #expect(throws: StageError.self) {
             try Bench().record(
                 [UInt8](repeating: 0x47, count: 188), .init(path: clips.path("no/such/folder.ts")))
@@ -174,7 +174,7 @@ import Testing
         #expect(spread <= 0.001_1, "frames moved against each other by \(spread) s")
     }
 
-    @Test func aSourceThatStartsAnewGoesOnInTheRecording() throws {
+    @Test func aSourceThatRestartsGoesOnInTheRecording() throws {
         let first = try clips.make("a.ts", Self.arguments + " -output_ts_offset 5000")
         let second = try clips.make("b.ts", Self.arguments)
         let out = clips.path("out.mkv")
@@ -186,7 +186,7 @@ import Testing
         #expect(try Contents(out).pictures == Contents(first).pictures + Contents(second).pictures)
     }
 
-    @Test func soundThatBeginsLateIsThereInItsPlace() throws {
+    @Test func audioThatBeginsLateIsThereInItsPlace() throws {
         let path = try clips.make(
             "a.ts",
             "-f lavfi -i testsrc2=s=160x120:r=25:d=4 -itsoffset 1.5 -f lavfi -i sine=f=440:r=48000:d=2 \(Clips.h264)"
@@ -218,7 +218,7 @@ import Testing
         try compare(path, out)
     }
 
-    @Test func soundAloneIsRecordedFromATransportStreamWithPictures() throws {
+    @Test func audioAloneIsRecordedFromATransportStreamWithVideo() throws {
         let path = try clips.make("a.ts", Self.arguments)
         let out = clips.path("out.aac")
         let bench = Bench()
@@ -239,7 +239,7 @@ import Testing
         #expect(try Clips.read(old) == [1, 2, 3])
     }
 
-    @Test func aStreamWithNothingInItIsToldAtTheEnd() throws {
+    @Test func aStreamWithNothingInItIsReportedAtTheEnd() throws {
         let error = #expect(throws: StageError.self) {
             try Bench().record([], .init(path: clips.path("out.mkv")))
         }
@@ -324,7 +324,7 @@ import Testing
     }
 
     /// MP4 describes these codecs by a frame, which such a part does not have.
-    @Test(arguments: ["ac3", "eac3"]) func `a part without sound keeps its pictures`(_ codec: String) throws {
+    @Test(arguments: ["ac3", "eac3"]) func `a part without audio keeps its video`(_ codec: String) throws {
         let path = try clips.make(
             "a.ts",
             "-f lavfi -i testsrc2=s=160x120:r=25:d=7 -f lavfi -i sine=r=48000:d=0.5 \(Clips.h264) -c:a \(codec)"
@@ -351,7 +351,7 @@ import Testing
         "-c:v libx265 -preset ultrafast -x265-params log-level=none -s 160x120",
         "\(Clips.h264) -s 320x240",
     ])
-    func `a stream that is coded anew goes on in a file of its own`(_ coding: String) throws {
+    func `a stream that changes its coding goes on in a file of its own`(_ coding: String) throws {
         let first = try clips.make("a.ts", Self.arguments)
         let second = try clips.make(
             "b.ts", "\(Clips.video) \(Clips.audio) \(coding) -pix_fmt yuv420p -c:a aac")
@@ -366,7 +366,7 @@ import Testing
     }
 
     /// Four seconds, and then pictures of another size.
-    private func streamThatIsCodedAnew() throws -> [UInt8] {
+    private func streamWhoseCodingChanges() throws -> [UInt8] {
         let first = try clips.make("a.ts", Self.arguments)
         let second = try clips.make(
             "b.ts", "\(Clips.video) \(Clips.audio) \(Clips.h264) -s 320x240 -c:a aac")
@@ -374,13 +374,13 @@ import Testing
     }
 
     @Test(arguments: [(0, [0, 4.1]), (1, [0, 1, 2, 3.1, 4.1])] as [(Int64, [Double])])
-    func `the index says where each file begins, where the stream is coded anew too`(
+    func `the index says where each file begins, where the stream changes its coding too`(
         _ segment: Int64, _ starts: [Double]
     ) throws {
         var options = Recorder.Options(path: clips.path("out.mkv"))
         options.segment = .seconds(segment)
         options.indexPath = clips.path("index.csv")
-        try Bench().record(try streamThatIsCodedAnew(), options)
+        try Bench().record(try streamWhoseCodingChanges(), options)
         let index = try String(contentsOfFile: options.indexPath, encoding: .utf8)
         let found = index.split(separator: "\n").compactMap { Double($0.split(separator: ",")[1]) }
             .map { ($0 * 10).rounded() / 10 }
@@ -388,10 +388,10 @@ import Testing
     }
 
     /// Its last picture begins before the four seconds are over, and is all that they wait for.
-    @Test func `a recording that has its length where the stream is coded anew ends there`() throws {
+    @Test func `a recording that has its length where the stream changes its coding ends there`() throws {
         var options = Recorder.Options(path: clips.path("out.mkv"))
         options.duration = .seconds(4)
-        try Bench().record(try streamThatIsCodedAnew(), options)
+        try Bench().record(try streamWhoseCodingChanges(), options)
         #expect(try files("out") == [options.path])
     }
 
@@ -405,7 +405,7 @@ import Testing
         #expect(try Contents.times(clips.path("out-2.mkv"), 1).count == Contents.times(path, 1).count)
     }
 
-    /// Its first frame is one of sound, which is decoded later than the first picture.
+    /// Its first frame is one of audio, which is decoded later than the first picture.
     @Test(arguments: ["mkv", "mp4"])
     func `the first part is as long as the others`(_ kind: String) throws {
         let source = try clips.make(
@@ -418,8 +418,8 @@ import Testing
         #expect(try files("part").map { try Contents.times($0, 0).count } == [50, 50, 50])
     }
 
-    /// So little sound comes in long pieces, behind pictures that are shown after it.
-    @Test func `sound lasts as long as the pictures where a recording ends after its length`() throws {
+    /// So little audio comes in long pieces, behind pictures that are shown after it.
+    @Test func `audio lasts as long as the pictures where a recording ends after its length`() throws {
         let source = try clips.make(
             "a.ts",
             "-f lavfi -i testsrc2=s=160x120:r=25:d=4 -f lavfi -i sine=r=48000:d=4 \(Clips.h264) -bf 0 -c:a aac -b:a 16k"

@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func whatIsNoMediumIsToldInOneSentence() throws {
+    @Test func whatIsNoMediumIsReportedInOneSentence() throws {
         let error = #expect(throws: StageError.self) {
             _ = try remux([UInt8](repeating: 0x55, count: 300_000), to: "mkv")
         }

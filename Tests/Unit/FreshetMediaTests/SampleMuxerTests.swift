@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func aConstantRateThatIsTooLowIsTold() throws {
+    @Test func aConstantRateThatIsTooLowIsReported() throws {
         let path = try clips.make("a.mp4", "\(Clips.video) \(Clips.h264)")
         var muxing = SampleMuxer.Options()
         muxing.muxRate = 100_000
@@ -153,7 +153,7 @@ import Testing
         #expect(video.count == 3 * once.count)
         let decoding = video.compactMap(\.decoding)
         let steps = zip(decoding, decoding.dropFirst()).map { $1 - $0 }
-        // The sound is 21 ms longer than the pictures at most, and no picture comes earlier than it may.
+        // The audio is 21 ms longer than the pictures at most, and no picture comes earlier than it may.
         #expect(steps.allSatisfy { $0 > 0.039 && $0 < 0.09 })
         #expect(
             try Contents(stream).pictures == Contents(path).pictures + Contents(path).pictures

@@ -40,7 +40,7 @@ import Testing
         #expect(bench.context.pool.freeCount == free)
     }
 
-    @Test func aStreamThatLosesItsPlaceAndFindsItAgainIsGivenByteForByte() throws {
+    @Test func aStreamThatLosesItsPositionAndFindsItAgainIsGivenByteForByte() throws {
         let whole = try Clips.read(try clips.make("a.ts", "\(Clips.video) \(Clips.h264) -muxrate 2M"))
         for (place, count) in [(0, 1), (1316 * 3, 7), (1316 * 70 + 188, 400), (1316 * 64, 1316)] {
             var data = whole

@@ -42,7 +42,7 @@ import Testing
         #expect(list.segment(after: first, for: anybody)?.path == "0.ts")
     }
 
-    @Test func `of very many gaps, the longest are told`() {
+    @Test func `of very many gaps, the longest are reported`() {
         var list = Self.list((0..<1000).map { ($0 * 15 + ($0 < 500 ? 0 : 3600), true) })
         #expect(list.spans(for: anybody) == [0..<7_494_990, 11_100_000..<18_594_990])
     }

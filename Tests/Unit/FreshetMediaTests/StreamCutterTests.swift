@@ -61,7 +61,7 @@ import Testing
         return result
     }
 
-    @Test func `a radio program that names cues first is cut by its sound`() throws {
+    @Test func `a radio program that names cues first is cut by its audio`() throws {
         let radio = try clips.make("a.ts", "-f lavfi -i sine=r=48000:d=4 -map 0:a -map 0:a -c:a mp2")
         let cuts = cuts(withCues(try Clips.read(radio)))
         #expect(cuts.count == 3)

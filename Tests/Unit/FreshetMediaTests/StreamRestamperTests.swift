@@ -55,8 +55,8 @@ import Testing
         #expect(try Contents(stream).pictures == pictures + pictures + pictures + pictures)
     }
 
-    /// A PES packet holds several frames of sound, and the last one fewer.
-    @Test func `neither pictures nor sound have a hole at the seam`() throws {
+    /// A PES packet holds several audio frames, and the last one fewer.
+    @Test func `neither video nor audio have a gap at the seam`() throws {
         let path = try clips.make(
             "a.ts",
             "-f lavfi -i testsrc2=s=160x120:r=25:d=2 -f lavfi -i sine=r=48000:d=2 \(Clips.h264) -c:a aac")

@@ -60,7 +60,7 @@ import Testing
                 && sent.notices == ["the input has pauses of over 600 s, which are left out"])
     }
 
-    @Test func `segments with all their pictures before their sound are interleaved`() throws {
+    @Test func `segments with all their video before their audio are interleaved`() throws {
         let list = try clips.show("a.m3u8", seconds: 14, size: "64x48", "-hls_time 7 -hls_segment_type fmp4")
         let sent = try send(list)
         #expect(try sent.notices == [] && abs(seconds(sent.path) - 14) < 0.1)

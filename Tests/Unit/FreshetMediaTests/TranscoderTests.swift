@@ -109,7 +109,7 @@ import Testing
         }
     }
 
-    @Test func `sources that fit no encoder setting are converted, and that is told`() throws {
+    @Test func `sources that fit no encoder setting are converted, and that is reported`() throws {
         let wide = try clips.make("a.wav", "-f lavfi -i aevalsrc=0|0|0|0|0|0|0|0|0|0|0|0|0:d=0.5")
         #expect(
             try send(.init(location: wide)).notices.last?.hasSuffix("only the first two are kept") == true)

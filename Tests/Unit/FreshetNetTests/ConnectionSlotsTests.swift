@@ -13,7 +13,7 @@ import Testing
         return slots.openCount
     }
 
-    /// Gives places to a proxy until it is refused.
+    /// Gives slots to a proxy until it is refused.
     private mutating func fillSlots() -> (count: Int, refusal: ConnectionSlots<Int>.Decision) {
         var count = 0
         while true {
@@ -33,7 +33,7 @@ import Testing
         return count
     }
 
-    @Test mutating func `the reserve remains when all places are taken`() {
+    @Test mutating func `the reserve remains when all slots are taken`() {
         let taken = fillSlots()
         #expect(taken == (100, .refusal(.connections)))
         let openCount = fillReserve()
@@ -57,7 +57,7 @@ import Testing
         #expect(openCount == 104)
     }
 
-    @Test mutating func `one address leaves places to another`() throws {
+    @Test mutating func `one address leaves slots to another`() throws {
         let office = try #require(SocketAddress("192.0.2.1", port: 1))
         let decisions = (0..<81).map { _ in slots.take(for: office) }
         #expect(decisions.suffix(2) == [.slot(evicting: nil), .refusal(.address)])
@@ -74,7 +74,7 @@ import Testing
         #expect(count == idleCount)
     }
 
-    @Test mutating func `idle connections get half of the places, and the oldest gives way first`() {
+    @Test mutating func `idle connections get half of the slots, and the oldest gives way first`() {
         let idleCount = fillWithIdle()
         #expect(idleCount == 50)
         slots.endIdle(0)

@@ -16,7 +16,7 @@ import Testing
         if isJoining { #expect(listener.joins()) }
         let sender = try UDPSocket(.ipv4)
         var sent: [[UInt8]] = []
-        // More waits than a call takes; fewer; as many; one: places are filled, left and filled anew.
+        // More waits than a call takes; fewer; as many; one: buffers are filled, left and filled again.
         for (count, limits) in [
             (100, [64, 5, 64]), (10, [64]), (70, [3, 64, 1, 64]), (1, [64]), (64, [7, 64]),
         ] {
@@ -152,7 +152,7 @@ import Testing
         }
     }
 
-    @Test func `datagrams that the kernel had no room for are counted`() throws {
+    @Test func `datagrams that the kernel had no space for are counted`() throws {
         let listener = try Listener()
         _ = listener.socket.setReceiveBuffer(20_000)
         listener.socket.reportOverflow()

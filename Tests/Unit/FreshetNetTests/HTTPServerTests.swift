@@ -35,7 +35,7 @@ import Testing
         return descriptor
     }
 
-    @Test func `connections of one address that say nothing leave room for those of others`() throws {
+    @Test func `connections of one address that say nothing leave space for those of others`() throws {
         let server = try HTTPServer(
             address: "127.0.0.1", port: 0, policy: .init(connectionLimit: 10), handler: NotFound())
         defer { server.stop() }

@@ -74,7 +74,7 @@ final class Listener {
 }
 
 /// Repeats `attempt` until it gives true. Throws when five seconds and a thousand attempts are both over: a thread that was
-/// held up has not waited in vain.
+/// stalled has not waited in vain.
 func persist(_ attempt: () throws -> Bool) throws {
     let end = MonotonicClock.now + .seconds(5)
     var attemptCount = 0
@@ -110,7 +110,7 @@ extension SendQueue {
         addChannel(socket, to: destinations)
     }
 
-    /// Queues `datagrams` and flushes; the kernel must have room for them.
+    /// Queues `datagrams` and flushes; the kernel must have space for them.
     func sendSurely(_ datagrams: [[UInt8]], headerByteCount: Int = 0) throws {
         let pool = PacketPool(slotCount: datagrams.count)
         var packets = try batch(datagrams, headerByteCount: headerByteCount, from: pool)

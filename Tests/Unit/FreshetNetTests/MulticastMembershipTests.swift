@@ -67,7 +67,7 @@ import Testing
         wanted.sendSurely([2], to: listener.address)
         try listener.receive(until: 1)
         #expect(listener.datagrams == [[2]])
-        // Joined anew, it is still so.
+        // Joined again, it is still so.
         let isBack = membership.rejoin(listener.socket)
         #expect(isBack)
         unwanted.sendSurely([3], to: listener.address)
@@ -133,7 +133,7 @@ import Testing
         #expect(listener.datagrams == [[1], [3]])
     }
 
-    @Test func `an interface that is not there is told by name`() throws {
+    @Test func `an interface that is not there is reported by name`() throws {
         let listener = try Listener("239.77.251.7", isShared: true)
         var membership = MulticastMembership(group: listener.address, source: nil, interfaceName: "nosuch0")
         let error = #expect(throws: SystemCallError.self) { try membership.join(listener.socket) }

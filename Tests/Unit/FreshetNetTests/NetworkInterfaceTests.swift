@@ -16,7 +16,7 @@ import Testing
         #expect(all.allSatisfy { $0.addresses.allSatisfy { $0.port == 0 } })
     }
 
-    @Test func `the way to an address is the interface whose address the kernel would send from`() throws {
+    @Test func `the route to an address is the interface whose address the kernel would send from`() throws {
         #expect(NetworkInterface.sending(to: try #require(SocketAddress("127.0.0.1", port: 9)))?.name == "lo")
     }
 

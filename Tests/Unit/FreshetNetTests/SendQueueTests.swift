@@ -10,7 +10,7 @@ import Testing
         return found
     }
 
-    @Test func `every destination gets every packet, bare ones without the header`() throws {
+    @Test func `every destination gets every packet, raw ones without the header`() throws {
         let (whole, bare, third) = (try Listener(), try Listener(), try Listener())
         let sent = (0..<300).map { datagram($0, byteCount: 328 - $0 % 3) }
         let queue = try SendQueue(to: [
@@ -238,7 +238,7 @@ import Testing
         #expect(bench.received.allSatisfy { $0 == Array(0..<10_000) } && bench.queue.droppedCount == 0)
     }
 
-    @Test func `a destination that is down holds up an unpaced caller only once`() throws {
+    @Test func `a destination that is down stalls an unpaced caller only once`() throws {
         let bench = try Bench(destinations: 2)
         for _ in 0..<100 { try bench.step(offering: 20_000 - bench.offered, reading: [0, 99]) }
         #expect(bench.received[1] == Array(0..<20_000))

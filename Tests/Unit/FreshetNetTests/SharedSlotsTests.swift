@@ -2,7 +2,7 @@ import FreshetNet
 import Testing
 
 @Suite struct SharedSlotsTests {
-    /// How many places each of `hosts` gets that takes all it can, one after the other.
+    /// How many slots each of `hosts` gets that takes all it can, one after the other.
     private func shares(of limit: Int, among hosts: String...) -> [Int] {
         var slots = SharedSlots(limit: limit)
         return hosts.map { host in
@@ -19,7 +19,7 @@ import Testing
         #expect(shares(of: 100, among: "192.0.2.1", "192.0.2.2", "192.0.2.1") == [80, 16, 0])
     }
 
-    @Test func `a few places are for whoever comes`() {
+    @Test func `a few slots are for whoever comes`() {
         for limit in 1...4 { #expect(shares(of: limit, among: "127.0.0.1", "127.0.0.2") == [limit, 0]) }
     }
 
@@ -27,7 +27,7 @@ import Testing
         #expect(shares(of: 100, among: "2001:db8::1", "2001:db8::2", "2001:db8:0:1::1") == [80, 0, 16])
     }
 
-    @Test func `a place that is given back is free, once`() throws {
+    @Test func `a slot that is given back is free, once`() throws {
         var slots = SharedSlots(limit: 1)
         let address = try #require(SocketAddress("192.0.2.1", port: 1))
         slots.take(for: address)

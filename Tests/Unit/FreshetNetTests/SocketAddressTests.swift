@@ -64,11 +64,11 @@ import Testing
         ("192.0.2.7:5004", "192.0.2.7"), ("[2001:db8::1]:5004", "2001:db8::1"), (":5004", ""), ("*:5004", ""),
         ("host:5004", "host"),
     ])
-    func `a place is a host and a port`(place: String, host: String) throws {
+    func `an endpoint is a host and a port`(place: String, host: String) throws {
         let found = try #require(SocketAddress.split(place))
         #expect(found.host == host && found.port == 5004)
     }
 
     @Test(arguments: ["192.0.2.7", "host:", "host:65536", "host:x", ""])
-    func `what has no port is no place`(place: String) { #expect(SocketAddress.split(place) == nil) }
+    func `what has no port is no endpoint`(place: String) { #expect(SocketAddress.split(place) == nil) }
 }

@@ -44,7 +44,7 @@ import Testing
         #expect(given.0 >= 100_000 && given.1 >= 100_000)
     }
 
-    @Test func `options out of range are told`() throws {
+    @Test func `options out of range are reported`() throws {
         let socket = try UDPSocket(.ipv4)
         try socket.setHopLimit(0)
         try socket.setHopLimit(255)

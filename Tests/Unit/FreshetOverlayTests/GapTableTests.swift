@@ -8,7 +8,7 @@ import Testing
             sequence: sequence, noticed: .zero, deadline: Instant(nanoseconds: deadline), nextRound: .zero)
     }
 
-    @Test func holesAreFoundByNumberOnly() {
+    @Test func gapsAreFoundByNumberOnly() {
         var table = GapTable(capacity: 20)
         #expect(table.capacity == 32)
         for sequence in [3, 7, 8, 20] as [Int64] { table.append(gap(sequence)) }
@@ -16,7 +16,7 @@ import Testing
         #expect(table.index(from: 9) == 3 && table.index(from: 100) == 4)
     }
 
-    @Test func settledHolesLeaveFromTheFront() {
+    @Test func settledGapsLeaveFromTheFront() {
         var table = GapTable(capacity: 16)
         for sequence in 0..<4 as Range<Int64> { table.append(gap(sequence, deadline: 100 + sequence)) }
         table.fill(1)

@@ -62,7 +62,7 @@ enum RepairBench {
         return datagrams
     }
 
-    /// Every number asked for in `datagrams`, as 16 bits, in either form.
+    /// Every number requested in `datagrams`, as 16 bits, in either form.
     static func requested(_ datagrams: [[UInt8]]) -> Set<UInt16> {
         var numbers: Set<UInt16> = []
         for datagram in datagrams {

@@ -38,7 +38,7 @@ import Testing
         #expect(history.count == 1 && !history.contains(13))
     }
 
-    @Test func whatARelayGotLateTakesItsPlace() {
+    @Test func whatARelayGotLateTakesItsSlot() {
         var history = RepairHistory(capacity: 64, duration: .seconds(1))
         for sequence in [10, 11, 13, 14, 12, 12, 15] as [Int64] { note(&history, sequence, at: sequence) }
         #expect(history.count == 6 && history.highest == 15)

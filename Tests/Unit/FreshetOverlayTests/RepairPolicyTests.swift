@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test func nothingIsAskedForInVain() {
+    @Test func nothingIsRequestedInVain() {
         let policy = RepairPolicy()
         #expect(policy.plan(slack: .milliseconds(99), spent: 0, isFirst: true, link(5)).choice == .hopeless)
         #expect(policy.plan(slack: .milliseconds(101), spent: 0, isFirst: true, link(5)).choice != .hopeless)
@@ -47,7 +47,7 @@ import Testing
         #expect(ten.first == 4 && ten.last! >= 20)
     }
 
-    @Test func aRelayThatHasNotAnsweredIsAskedOnceARound() {
+    @Test func aRelayThatHasNotAnsweredGetsOneNackARound() {
         var relayed = link(5)
         relayed.isRelayed = true
         let policy = RepairPolicy()
@@ -60,7 +60,7 @@ import Testing
         #expect(nackCount(150, isFirst: false) > 1, "the last round is the last chance")
     }
 
-    @Test func aRelayNextDoorIsAskedEverMoreSeldom() {
+    @Test func aRelayNextDoorGetsEverFewerNacks() {
         var near = link(1, latency: 800)
         (near.soonest, near.latest, near.isRelayed) = (.microseconds(200), .milliseconds(1), true)
         #expect((20...50).contains(rounds(800, near).count), "a request counts 127 rounds at most")
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func aHoleThatComesLateToItsFirstRoundIsSparedNothing() {
+    @Test func aGapThatComesLateToItsFirstRoundIsSparedNothing() {
         let policy = RepairPolicy()
         let slack = Nanoseconds.milliseconds(180)
         let usual = policy.plan(slack: slack, spent: 0, isFirst: true, link(5, latency: 180))
@@ -81,7 +81,7 @@ import Testing
         #expect(usual.quarterCopies == 12 && late.quarterCopies == 20)
     }
 
-    @Test func parityServesWhereCopiesCostTooMuch() {
+    @Test func fecServesWhereCopiesCostTooMuch() {
         let policy = RepairPolicy()
         #expect(
             policy.plan(slack: .milliseconds(200), spent: 0, isFirst: true, link(20, fec: true)).choice

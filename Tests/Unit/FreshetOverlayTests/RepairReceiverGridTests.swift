@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test(arguments: [(7600, 100_000, 100), (7600, 200_000, 1000), (15_200, 200_000, 4000)])
-    func `where a round trip holds more packets than a decoder keeps, copies take the place of parity`(
+    func `where a round trip holds more packets than a decoder keeps, copies take the place of FEC`(
         rate: Int64, loss: Int, most: Int
     ) {
         var scenario = RepairLoop.Scenario()
@@ -80,7 +80,7 @@ import Testing
         #expect(lost <= 25, "of 15,200: \(lost)")
     }
 
-    @Test func reorderedPacketsAreNotAskedForAgainAndAgain() {
+    @Test func reorderedPacketsAreNotRequestedAgainAndAgain() {
         var scenario = RepairLoop.Scenario()
         scenario.link.reorder = 50_000
         scenario.link.reorderDepth = 4

@@ -73,7 +73,7 @@ import Testing
         #expect(requested.contains(800))
     }
 
-    @Test func ofAnUnknownWayNoSecondRoundIsHopedFor() {
+    @Test func ofAnUnknownPathNoSecondRoundIsHopedFor() {
         var receiver = RepairBench.receiver(latency: 50)
         _ = note(&receiver, 0, 10)
         _ = note(&receiver, 2, 11)
@@ -99,16 +99,16 @@ import Testing
         return receiver
     }
 
-    @Test func whoWasHeldUpAsksForWhatPlayoutNowWaitsLongerFor() {
+    @Test func whoWasStalledRequestsWhatPlayoutNowWaitsLongerFor() {
         var receiver = receiverThatAsked()
         // In time an answer would come until 2051: no use asking 19 ms before, but for the delay.
         #expect(RepairBench.requested(RepairBench.drain(&receiver, RepairBench.instant(2_032))) == [2_000])
         #expect(receiver.statistics[.hopeless] == 0)
     }
 
-    @Test func whatWasLostWhileNobodyReadIsAskedForAsIfItWereNew() {
+    @Test func whatWasLostWhileNobodyReadIsRequestedAsIfItWereNew() {
         var receiver = receiverThatAsked()
-        // Held up for 60 ms, the receiver reads what came meanwhile, in two turns.
+        // Stalled for 60 ms, the receiver reads what came meanwhile, in two turns.
         var requested: Set<UInt16> = []
         for turn in 0..<2 {
             for index in 2_002 + 30 * turn..<2_032 + 30 * turn where index % 10 != 0 {
@@ -123,7 +123,7 @@ import Testing
         #expect(receiver.statistics[.hopeless] == 0)
     }
 
-    @Test func aStreamInOrderIsAskedForNothing() {
+    @Test func aStreamInOrderCausesNoNack() {
         var receiver = RepairBench.receiver()
         var requested: Set<UInt16> = []
         for index in 0..<1000 {
@@ -147,7 +147,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func aHoleIsAskedForAtOnce(ranges: Bool) {
+    func aGapIsRequestedAtOnce(ranges: Bool) {
         var receiver = RepairBench.receiver { $0.usesRanges = ranges }
         _ = note(&receiver, 65_534, 0)
         _ = note(&receiver, 65_539, 1)
@@ -158,7 +158,7 @@ import Testing
         #expect(receiver.statistics.recovered == 1 && receiver.openGapCount == 3)
     }
 
-    @Test func aStripeIsAskedForItsOwnNumbersOnly() {
+    @Test func aStripeRequestsItsOwnNumbersOnly() {
         var receiver = RepairBench.receiver { $0.stride = 4 }
         for sequence in stride(from: 65_521, through: 65_533, by: 4) {
             _ = note(&receiver, Int64(sequence), 0)
@@ -172,7 +172,7 @@ import Testing
         #expect(receiver.openGapCount == 2 && receiver.highestSequence == 65_549)
     }
 
-    @Test func whatLiesBeforeTheFirstPacketIsAskedForOnceItIsKnown() {
+    @Test func whatLiesBeforeTheFirstPacketIsRequestedOnceItIsKnown() {
         var receiver = RepairBench.receiver {
             $0.stride = 4
             $0.wantsHead = false
@@ -187,7 +187,7 @@ import Testing
         #expect(receiver.openGapCount == 3, "too late: nobody waits for it any more")
     }
 
-    @Test func freshetIsAskedInItsOwnWay() {
+    @Test func aFreshetSourceGetsFreshetsOwnNacks() {
         var receiver = RepairBench.receiver()
         _ = note(&receiver, 100, 0)
         receiver.read(RepairBench.heartbeat(100).span.bytes, now: RepairBench.instant(0))
@@ -207,7 +207,7 @@ import Testing
         #expect(entries.first.map { $0.window > 1500 } == true, "200 ms of slack, nearly all of it left")
     }
 
-    @Test func nothingIsAskedForThatCannotCome() {
+    @Test func nothingIsRequestedThatCannotCome() {
         var receiver = RepairBench.receiver(latency: 50)
         _ = note(&receiver, 0, 0)
         measure(&receiver, 60, at: 0)
@@ -221,7 +221,7 @@ import Testing
         #expect(receiver.statistics[.hopeless] == 1 && receiver.statistics.lost == 1)
     }
 
-    @Test func askingEndsWhenNoAnswerCanComeAnyMore() {
+    @Test func nacksEndWhenNoRetransmissionCanComeAnyMore() {
         var receiver = RepairBench.receiver(latency: 200)
         _ = note(&receiver, 0, 0)
         receiver.read(RepairBench.heartbeat(0).span.bytes, now: RepairBench.instant(0))
@@ -259,8 +259,8 @@ import Testing
         #expect(receiver.lossPartsPerMillion < 20_000, "late is not lost")
     }
 
-    /// 2,000 packets, one a millisecond, of which one in twenty comes `late` milliseconds behind its place; then one is
-    /// missing. When it is asked for, after the packet behind it.
+    /// 2,000 packets, one a millisecond, of which one in twenty comes `late` milliseconds behind its position; then one is
+    /// missing. When it is requested, after the packet behind it.
     private func requestedAfter(_ receiver: inout RepairReceiver, late: Int) -> Int? {
         for index in 0..<2_000 {
             if index % 20 != 10 { _ = note(&receiver, Int64(index), Double(index)) }
@@ -276,7 +276,7 @@ import Testing
         }
     }
 
-    @Test func `what a relay had to ask for itself is no reason to wait`() {
+    @Test func `what a relay had to request itself is no reason to wait`() {
         var relayed = RepairBench.receiver { $0.isRelayed = true }
         #expect(requestedAfter(&relayed, late: 25) == 0)
         #expect(relayed.lossPartsPerMillion < 10_000, "nothing was lost on this hop")
@@ -287,7 +287,7 @@ import Testing
         #expect(requestedAfter(&shuffled, late: 2) ?? 0 > 0)
     }
 
-    @Test func aLostTailIsToldByTheHeartbeat() {
+    @Test func aLostTailIsShownByTheHeartbeat() {
         var receiver = RepairBench.receiver()
         for index in 0..<50 { _ = note(&receiver, Int64(index), Double(index)) }
         receiver.read(RepairBench.heartbeat(52).span.bytes, now: RepairBench.instant(60))
@@ -295,7 +295,7 @@ import Testing
         #expect(RepairBench.requested(sent) == [50, 51, 52])
     }
 
-    @Test func aLostHeadIsToldByTheHeartbeat() {
+    @Test func aLostHeadIsShownByTheHeartbeat() {
         var receiver = RepairBench.receiver()
         _ = note(&receiver, 1003, 0)
         receiver.read(RepairBench.heartbeat(1003, count: 4).span.bytes, now: RepairBench.instant(1))
@@ -304,7 +304,7 @@ import Testing
         #expect(note(&receiver, 1001, 20, repair: true) == .repair)
     }
 
-    @Test func aForgedNumberOpensNoHoles() {
+    @Test func aForgedNumberOpensNoGaps() {
         var receiver = RepairBench.receiver()
         for index in 0..<100 { _ = note(&receiver, Int64(index), Double(index)) }
         _ = note(&receiver, 9_000, 100)
@@ -316,13 +316,13 @@ import Testing
         #expect(receiver.openGapCount == 300 && receiver.highestSequence == 401)
     }
 
-    @Test func holesAreBounded() {
+    @Test func gapsAreBounded() {
         var receiver = RepairBench.receiver { $0.maximumGaps = 64 }
         for index in 0..<40 { _ = note(&receiver, Int64(index * 100), Double(index)) }
         #expect(receiver.openGapCount == 64 && receiver.statistics.untracked == 39 * 99 - 64)
     }
 
-    @Test func repairsNobodyAskedForAreTold() {
+    @Test func repairsNobodyRequestedAreReported() {
         var receiver = RepairBench.receiver()
         #expect(note(&receiver, 5, 0, repair: true) == .unrequested)
         _ = note(&receiver, 100_000, 1)
@@ -345,7 +345,7 @@ import Testing
         #expect(receiver.roundTrip.smoothed == .milliseconds(30))
     }
 
-    @Test func aNewSourceStartsAnew() {
+    @Test func aNewSourceStartsAfresh() {
         var receiver = RepairBench.receiver()
         _ = note(&receiver, 0, 0)
         _ = note(&receiver, 5, 1)

@@ -13,7 +13,7 @@ import Testing
         RepairEntry(offset: offset, lostMask: mask, round: round, quarterCopies: quarters, window: 500)
     }
 
-    @Test func aRoundIsAnsweredOnceHoweverOftenItIsAsked() {
+    @Test func aRoundIsServedOnceHoweverOftenItIsRequested() {
         var sender = RepairBench.sender()
         RepairBench.feed(&sender, 1000...1099, pool: pool, from: RepairBench.instant(0))
         let now = RepairBench.instant(100)
@@ -39,7 +39,7 @@ import Testing
         return sender
     }
 
-    @Test func aRoundBegunWhileTheAnswerToTheLastIsUnderWayWaits() {
+    @Test func aRoundBegunWhileTheRetransmissionOfTheLastIsInFlightWaits() {
         let first = RepairBench.instant(100)
         var sender = senderThatAnswered(at: first)
         // The first requests of the round before were lost: it was answered late, and the next was due already.
@@ -145,7 +145,7 @@ import Testing
         sender.reset()
     }
 
-    @Test func aSourceThatBeginsAnewUnderItsSSRCIsAnotherStream() {
+    @Test func aSourceThatRestartsUnderItsSSRCIsAnotherStream() {
         var sender = RepairBench.sender()
         RepairBench.feed(&sender, 1000...1099, pool: pool, from: RepairBench.instant(0))
         RepairBench.feed(&sender, 1000...1049, pool: pool, from: RepairBench.instant(100), epoch: 1)
@@ -301,7 +301,7 @@ import Testing
         sender.reset()
     }
 
-    @Test func whenPeersAreToBeToldIsKnownWithoutAskingAllOfThem() {
+    @Test func whenHeartbeatsAreDueIsKnownWithoutVisitingAllPeers() {
         var sender = RepairBench.sender { $0.maximumPeers = 3 }
         var random = PRNG(seed: 11)
         var next: Int64 = 0

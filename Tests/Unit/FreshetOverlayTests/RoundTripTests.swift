@@ -21,7 +21,7 @@ import Testing
         #expect(trip.soonest(.zero) < .milliseconds(42))
     }
 
-    @Test func oneAnswerHeldUpChangesNothing() {
+    @Test func oneDelayedAnswerChangesNothing() {
         var trip = RoundTrip()
         for _ in 0..<60 { trip.note(.milliseconds(20)) }
         let before = trip.latest(margin: .zero, .zero)
@@ -30,7 +30,7 @@ import Testing
         #expect(trip.latest(margin: .zero, .zero) <= before && trip.smoothed == .milliseconds(20))
     }
 
-    @Test func aFirstAnswerHeldUpIsForgottenWithTheThird() {
+    @Test func aDelayedFirstAnswerIsForgottenWithTheThird() {
         var trip = RoundTrip()
         trip.note(.milliseconds(80))
         #expect(trip.smoothed == .milliseconds(80))

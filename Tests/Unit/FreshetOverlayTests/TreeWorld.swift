@@ -4,9 +4,9 @@ import FreshetOverlay
 import FreshetWire
 
 /// A small seeded network of tree nodes and their coordinator in virtual time: every link message crosses it as bytes,
-/// every control message as JSON text. Delay follows from places on a plane; loss, crashes and cut ways are switched on by
-/// tests. Hop repair is a plain model (asked from the parent after a hole, then from the backup), since repair has nodes of
-/// its own.
+/// every control message as JSON text. Delay follows from positions on a plane; loss, crashes and cut paths are switched on
+/// by tests. Hop repair is a plain model (requested from the parent after a gap, then from the backup), since repair has
+/// nodes of its own.
 final class TreeWorld {
     struct Settings {
         var seed: UInt64 = 1

@@ -45,7 +45,7 @@ extension TreeWorld {
     }
 
     /// Of the packets that a viewer should have had since its first, those it did not have in time; the last `tail` are
-    /// still under way.
+    /// still in flight.
     func missing(_ index: Int, tail: Int = 100) -> (count: Int, longest: Int, due: Int) {
         let host = hosts[index]
         guard let first = host.firstSequence else { return (emitted.count, emitted.count, emitted.count) }

@@ -2,8 +2,8 @@ import FreshetCore
 import FreshetCoordinator
 import FreshetWire
 
-/// NATs in front of a world's hosts, and the coordinator's mirrors. A NAT lets in what comes from an address and port that
-/// its host has sent to through the same outside port.
+/// NATs in front of a world's hosts, and the coordinator's reflectors. A NAT lets in what comes from an address and port
+/// that its host has sent to through the same outside port.
 extension TreeWorld {
     /// What stands in front of one host.
     struct Nat {
@@ -53,7 +53,7 @@ extension TreeWorld {
         send(kind, from: index, to: TreeWorld.index(of: address), way: (outside, address))
     }
 
-    /// A mirror's answer, two ways to the coordinator later.
+    /// A reflector's answer, a round trip to the coordinator later.
     private func answer(_ kind: Kind, at reflector: PeerAddress, to index: Int, seenAt outside: PeerAddress) {
         guard case .datagram(let requested) = kind,
             let number = TreeWorld.reflectorPorts.firstIndex(of: reflector.port)

@@ -176,7 +176,7 @@ import Testing
         #expect(try names("Public", "Board") == first.reversed())
     }
 
-    @Test func `a closed channel under a new name is told`() throws {
+    @Test func `a closed channel under a new name is reported`() throws {
         let before = try configuration("{ channels: { a: { source: '\(Self.source)', access: 'token' } } }")
         let after = try configuration("{ channels: { b: '\(Self.source)', c: 'c.ts' } }")
         let rules = AccessRules(after, channels: after.channels, key: nil)

@@ -130,7 +130,7 @@ struct SimulationCongestionTests {
         #expect(outcome.totals.lastResidual < .seconds(15))
     }
 
-    @Test("The source's only child gives its place up when its downlink slows down")
+    @Test("The source's only child gives its slot up when its downlink slows down")
     func slowDownlink() throws {
         let hosts = [
             viewer("top", down: "rate=50M", "via: 'tree'"),

@@ -51,7 +51,7 @@ struct SimulationTests {
         #expect(result.digest.description == "2c1fb35706bfbf84")
     }
 
-    @Test("Twenty seeds of a lossy line hold every invariant")
+    @Test("Twenty seeds of a lossy link hold every invariant")
     func sweep() throws {
         var scenario = try unicast()
         scenario.duration = .seconds(3)
@@ -79,12 +79,12 @@ struct SimulationTests {
 
     @Test(
         "A planted mistake is found by its checker", arguments: [HostPlan.SeededBug.order, .deadline, .storm])
-    func flaws(seededBug: HostPlan.SeededBug) throws {
+    func seededBugs(seededBug: HostPlan.SeededBug) throws {
         let result = Simulation.run(try unicast(host: ", flaw: \"\(seededBug.rawValue)\""), seed: 2)
         #expect(result.violation?.invariant.rawValue == seededBug.rawValue)
     }
 
-    @Test("More loss than the limit allows is told at the end")
+    @Test("More loss than the limit allows is reported at the end")
     func residual() throws {
         let result = Simulation.run(
             try unicast("repair: { mode: \"off\" }, limits: { residual: \"1%\" },"), seed: 2)

@@ -72,7 +72,7 @@ struct TreeSimulationTests {
     }
 
     @Test("A machine that holds a small tree up for a moment leaves it whole, one level deeper at most")
-    func heldUp() throws {
+    func stalled() throws {
         var plan = try hundred("packets: 200, strike: \"stall\", every: \"30s\"", duration: 12)
         plan.limits.depth = 6
         for seed in 1...4 as ClosedRange<UInt64> {
@@ -92,7 +92,7 @@ struct TreeSimulationTests {
     }
 
     @Test(
-        "Few packets come twice in a deep tree, where most holes are those of somebody above",
+        "Few packets come twice in a deep tree, where most gaps are those of somebody above",
         arguments: [1, 4])
     func duplicates(stripes: Int) throws {
         var plan = try scenario(
@@ -108,7 +108,7 @@ struct TreeSimulationTests {
     @Test(
         "A tree is whole again whatever breaks",
         arguments: ["crash", "region", "relays", "deaf", "primary", "coordinator"])
-    func strikes(injectedFailure: String) throws {
+    func injectedFailures(injectedFailure: String) throws {
         let plan = try scenario(
             "strike: \"\(injectedFailure)\", at: \"10s\", every: \"2s\", lasting: \"2s\"", duration: 24)
         for seed in 1...2 as ClosedRange<UInt64> {
@@ -138,14 +138,14 @@ struct TreeSimulationTests {
     }
 
     @Test("A planted mistake is found by its checker", arguments: ["cycle", "slots", "split"])
-    func flaws(seededBug: String) throws {
+    func seededBugs(seededBug: String) throws {
         let injectedFailure =
             seededBug == "split" ? "strike: \"relays\", every: \"1s\", at: \"9s\"," : "at: \"9s\","
         let result = TreeResult(running: try scenario("\(injectedFailure) flaw: \"\(seededBug)\""), seed: 2)
         #expect(result.violation?.invariant.rawValue == seededBug)
     }
 
-    @Test("A limit that is broken is told")
+    @Test("A limit that is broken is reported")
     func limits() throws {
         var plan = try scenario("strike: \"crash\", at: \"10s\", share: \"40%\"", latency: 5)
         plan.limits.whole = 1_000_000

@@ -1,4 +1,4 @@
-/// Something that a rule of the house does not allow, and where.
+/// Something that a rule of the project does not allow, and where.
 struct Finding: CustomStringConvertible, Equatable {
     var path: String
     /// From 1; 0 for the file as a whole.

@@ -1,6 +1,6 @@
-/// Which room may see which, and what pure rooms must not do.
+/// Which module may see which, and what pure modules must not do.
 enum ModuleRules {
-    /// Freshet's own modules that each room may import. A room that is not here is a finding, so that a new one is
+    /// Freshet's own modules that each module may import. A module that is not here is a finding, so that a new one is
     /// placed by somebody who thought about it.
     static let mayImport: [String: Set<String>] = [
         // Synchronization for InPlace alone, which needs a type that cannot be loaded; nothing here is shared by threads.
@@ -56,14 +56,14 @@ enum ModuleRules {
         ],
     ]
 
-    /// Rooms that know bytes, packets and instants and nothing else.
+    /// Modules that know bytes, packets and instants and nothing else.
     static let pure: Set<String> = [
         "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetRTMP",
         "FreshetHTTP",
         "FreshetCoordinator", "FreshetGossip",
     ]
 
-    /// Words that mean a clock, a thread, chance or speech. Pure rooms are given all of these as arguments.
+    /// Words that mean a clock, a thread, randomness or printing. Pure modules are given all of these as arguments.
     static let bannedWords: Set<Substring> = [
         "print", "debugPrint", "readLine", "Task", "TaskGroup", "Thread", "DispatchQueue", "actor", "async",
         "await",
@@ -72,7 +72,7 @@ enum ModuleRules {
         "gettimeofday", "getenv", "ProcessInfo", "FileManager", "FileHandle",
     ]
 
-    /// What every room must not import outside the edges and the command line.
+    /// What every module must not import outside the I/O modules and the command line.
     static let neverImported: Set<String> = ["Foundation", "FoundationEssentials", "Dispatch"]
 
     /// Findings in one source file of `module`.
@@ -80,7 +80,8 @@ enum ModuleRules {
         guard let allowed = mayImport[module] else {
             return [
                 Finding(
-                    path: text.path, line: 0, message: "room \(module) has no line in RoomRules.mayImport")
+                    path: text.path, line: 0, message: "module \(module) has no line in ModuleRules.mayImport"
+                )
             ]
         }
         var found: [Finding] = []
@@ -107,7 +108,7 @@ enum ModuleRules {
                 found.append(
                     Finding(
                         path: text.path, line: index + 1,
-                        message: "\(word) has no place in pure room \(module)"
+                        message: "\(word) has no place in pure module \(module)"
                     ))
             }
             for (place, word) in words.enumerated() where word == "random" || word == "shuffled" {
@@ -115,7 +116,8 @@ enum ModuleRules {
                 if isCalled, place > 0, words[place - 1] == ".", !words.contains("using") {
                     found.append(
                         Finding(
-                            path: text.path, line: index + 1, message: "chance without a seed in \(module)")
+                            path: text.path, line: index + 1,
+                            message: "randomness without a seed in \(module)")
                     )
                 }
             }

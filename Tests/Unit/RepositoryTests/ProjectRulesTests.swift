@@ -18,8 +18,8 @@ struct ProjectRulesTests {
         #expect(findings.isEmpty, "\n\(findings.map(\.description).joined(separator: "\n"))")
     }
 
-    @Test("Rooms import only what lies below them, and pure rooms touch nothing but their arguments")
-    func rooms() throws {
+    @Test("Modules import only what lies below them, and pure modules touch nothing but their arguments")
+    func modules() throws {
         var findings: [Finding] = []
         for path in ProjectRulesTests.sources where !path.hasPrefix("Sources/System/") {
             let module = String(path.split(separator: "/")[1])
@@ -98,8 +98,8 @@ struct ProjectRulesTests {
         #expect(try Repository.text("docs/guides/write-a-stage.md").contains("```swift\n" + code + "```"))
     }
 
-    @Test("Every test file of a room mirrors a source file")
-    func mirrors() {
+    @Test("Every test file of a module is named after a source file")
+    func namesOfTestFiles() {
         let moduleTests = ProjectRulesTests.tests.filter {
             $0.hasPrefix("Tests/Unit/Freshet") || $0.hasPrefix("Tests/Unit/freshet")
         }

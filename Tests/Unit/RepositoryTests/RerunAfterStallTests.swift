@@ -70,7 +70,7 @@ import Testing
         #expect(runs == 1 && failures.isEmpty, "\(failures)")
     }
 
-    @Test("A stall excuses timing checks, and one line names the test, the place and the first check")
+    @Test("A stall excuses timing checks, and one line names the test, the position and the first check")
     func excused() async throws {
         let place = #_sourceLocation
         let verdict = try await stalled {

@@ -16,7 +16,7 @@ struct RuleTests {
     }
 
     @Test(
-        "A pure room that reaches outside is found",
+        "A pure module that reaches outside is found",
         arguments: [
             "import Foundation", "import Glibc", "import FreshetNet", "public import CLinux", "print(1)",
             "Task { }", "let t = ContinuousClock.now", "let x = Int.random(in: 0..<3)", "func f() async {}",
@@ -27,7 +27,7 @@ struct RuleTests {
     }
 
     @Test(
-        "A pure room that keeps to itself passes",
+        "A pure module that keeps to itself passes",
         arguments: [
             "import FreshetCore", "public import FreshetCore",
             "let x = Int.random(in: 0..<3, using: &random)",
@@ -50,13 +50,13 @@ struct RuleTests {
         #expect(try StageRules.nameComparisons(in: text(line), names: ["push", "record"]).count == count)
     }
 
-    @Test("An edge may use the system, and no room above it")
+    @Test("An I/O module may use the system, and no module above it")
     func edges() {
         #expect(ModuleRules.findings(in: text("import Glibc\nimport CLinux"), module: "FreshetNet").isEmpty)
         #expect(ModuleRules.findings(in: text("import FreshetEngine"), module: "FreshetNet").count == 1)
         #expect(ModuleRules.findings(in: text("import FreshetStages"), module: "FreshetMedia").count == 1)
         #expect(ModuleRules.findings(in: text("import Foundation"), module: "freshet").count == 1)
-        #expect(ModuleRules.findings(in: text(""), module: "FreshetNewRoom").count == 1)
+        #expect(ModuleRules.findings(in: text(""), module: "FreshetNewModule").count == 1)
     }
 
     @Test("Long files, functions and lines are found, and only those")
@@ -121,8 +121,8 @@ struct RuleTests {
             ManifestRules.findings(".package(url: \"https://example.org/x\", from: \"1.0.0\")").count == 1)
     }
 
-    @Test("A test file that mirrors nothing is found")
-    func mirrors() {
+    @Test("A test file that is named after no source file is found")
+    func namesOfTestFiles() {
         let sources = ["Sources/FreshetCore/Time/Instant.swift"]
         #expect(
             TestFileRules.findings(

@@ -1,6 +1,6 @@
 import Foundation
 
-/// `Tests/Unit/RoomTests/ThingTests.swift` tests `Sources/ReadLimit/…/Thing.swift`, and `ThingAspectTests.swift`
+/// `Tests/Unit/ModuleTests/ThingTests.swift` tests `Sources/Module/…/Thing.swift`, and `ThingAspectTests.swift`
 /// one aspect of it.
 enum TestFileRules {
     static func findings(tests: [String], sources: [String]) -> [Finding] {

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Eight branches behind `tc tbf` lines that receive three copies of the stream. Their token buckets pass a packet train.
+/// Eight branches behind `tc tbf` links that receive three copies of the stream. Their token buckets pass a packet train.
 @Suite(.timeLimit(.minutes(5)), .rerunAfterStall, .serialized)
 struct BranchUplinkTests {
     private static let branches = 1...8

@@ -67,7 +67,7 @@ extension ParityGenerator {
         #expect(columns.map(\.after) == [20, 24, 28, 32, 36])
     }
 
-    @Test func afterAHoleAMatrixBeginsAnew() throws {
+    @Test func afterAGapAMatrixRestarts() throws {
         let media = Media()
         var generator = ParityGenerator(
             columns: 5, rows: 4, hasRows: true, packetByteCount: 1472, sequence: 0)
@@ -79,7 +79,7 @@ extension ParityGenerator {
         #expect(bases == [0, 8, 13])
     }
 
-    @Test func `a source that begins anew under its SSRC begins a matrix`() throws {
+    @Test func `a source that restarts under its SSRC begins a matrix`() throws {
         let media = Media()
         var generator = ParityGenerator(
             columns: 4, rows: 4, hasRows: true, packetByteCount: 1472, sequence: 0)

@@ -40,13 +40,13 @@ import Testing
 
     @Test func rowsAndColumnsHelpEachOther() {
         let media = Media()
-        // Two in a row and two in a column: neither row nor column alone mends the first.
+        // Two in a row and two in a column: neither row nor column alone recovers the first.
         let lost: Set<Int64> = [30, 31, 35, 41, 42]
         let (found, _) = recovered(media, columns: 5, rows: 5, hasRows: true, count: 80, lost: lost)
         #expect(Set(found.keys) == lost && media.fits(found))
     }
 
-    @Test func `a source that begins anew under its SSRC has its losses back`() {
+    @Test func `a source that restarts under its SSRC has its losses back`() {
         let media = Media()
         var generator = ParityGenerator(
             columns: 5, rows: 4, hasRows: true, packetByteCount: 1472, sequence: 0)

@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    @Test func `a source that begins anew under its SSRC has its losses back`() {
+    @Test func `a source that restarts under its SSRC has its losses back`() {
         let media = Media()
         var pair = pair(media, 5_000..<5_064, lost: [])
         for sequence in Int64(0)..<64 {

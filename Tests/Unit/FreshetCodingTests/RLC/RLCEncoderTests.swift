@@ -44,7 +44,7 @@ import Testing
         #expect(encoder.run(endingAt: 170, limit: 8) == 0)
     }
 
-    @Test func anotherStreamStartsAnew() {
+    @Test func anotherStreamRestarts() {
         let media = Media()
         let other = Media(ssrc: 0x2222_2222)
         var encoder = RLCEncoder(maximumWindow: 16, symbolByteCount: 1500)
@@ -54,7 +54,7 @@ import Testing
         #expect(encoder.highest == 8)
     }
 
-    @Test func `a source that begins anew under its SSRC is another stream`() {
+    @Test func `a source that restarts under its SSRC is another stream`() {
         let media = Media()
         var encoder = RLCEncoder(maximumWindow: 16, symbolByteCount: 1500)
         for sequence in Int64(5_000)..<5_008 { encoder.add(media.packet(sequence)) }

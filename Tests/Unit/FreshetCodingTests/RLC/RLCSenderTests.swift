@@ -57,7 +57,7 @@ extension RLCSender {
         #expect(sender.rate == 50_000)
     }
 
-    @Test func retransmissionsAndHolesAreNoReasonForARepair() {
+    @Test func retransmissionsAndGapsAreNoReasonForARepair() {
         let media = Media()
         var sender = sender(floor: 500_000, cap: 500_000)
         for sequence: Int64 in [0, 1, 2, 3, 5, 6] {
@@ -70,7 +70,7 @@ extension RLCSender {
         #expect(sender.take().isEmpty)
     }
 
-    @Test func `a source that begins anew under its SSRC gets repairs at once`() {
+    @Test func `a source that restarts under its SSRC gets repairs at once`() {
         let media = Media()
         var sender = sender(floor: 200_000, cap: 200_000)
         for sequence in Int64(5_000)..<5_020 { sender.add(media.packet(sequence), now: .zero) }
@@ -80,7 +80,7 @@ extension RLCSender {
         #expect(found.count == 4 && found.allSatisfy { $0.first == 100 && $0.count == 20 })
     }
 
-    @Test func `a packet that comes far too late makes no hole in a window`() {
+    @Test func `a packet that comes far too late makes no gap in a window`() {
         let media = Media()
         var sender = sender(floor: 200_000, cap: 200_000)
         for sequence in Int64(100)..<120 { sender.add(media.packet(sequence), now: .zero) }

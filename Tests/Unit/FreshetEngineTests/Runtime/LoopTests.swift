@@ -11,7 +11,7 @@ private final class Dream {
     var again = Nanoseconds.zero
     /// Done before the stage sleeps.
     var before: () -> Void = {}
-    /// How the naps ended.
+    /// How the sleeps ended.
     var ends: [Bool] = []
 }
 
@@ -76,7 +76,7 @@ private struct Waiter: Stage, ~Copyable {
         return try Loop(pool: pool, segments: segments, controlWakeup: Wakeup())
     }
 
-    @Test func `the loop sleeps for a stage of its only line`() throws {
+    @Test func `the loop sleeps for a stage of its only segment`() throws {
         let dream = Dream()
         let loop = try loop([dream])
         loop.start()
@@ -85,7 +85,7 @@ private struct Waiter: Stage, ~Copyable {
         #expect(dream.ends == [true])
     }
 
-    @Test func `what comes during a nap ends it and is dealt with in the next turn`() throws {
+    @Test func `what comes during a sleep ends it and is dealt with in the next turn`() throws {
         let dream = Dream()
         let loop = try loop([dream])
         loop.start()
@@ -94,7 +94,7 @@ private struct Waiter: Stage, ~Copyable {
         let limit = MonotonicClock.now + .seconds(20)
         loop.turn(until: limit)
         #expect(dream.ends == [false])
-        // The stop was seen by the nap: waiting for it again would last until the limit.
+        // The stop was seen by the sleep: waiting for it again would last until the limit.
         loop.turn(until: limit)
         #expect(loop.isFinished && MonotonicClock.now < limit)
     }
@@ -131,7 +131,7 @@ private struct Waiter: Stage, ~Copyable {
         #expect(dream.ends == [true, false, false] && MonotonicClock.now < limit)
     }
 
-    @Test func `what one nap found is not forgotten by the next`() throws {
+    @Test func `what one sleep found is not forgotten by the next`() throws {
         let dream = Dream()
         let loop = try loop([dream])
         loop.start()

@@ -70,7 +70,7 @@ import Testing
         #expect(ring.count == 0)
     }
 
-    @Test func aFullRingWhoseConsumerHasGoneHasNoRoom() throws {
+    @Test func aFullRingWhoseConsumerHasGoneHasNoSpace() throws {
         let ring = try ParcelRing(capacity: 2, family: family)
         let pool = PacketPool(slotCount: 4, family: family)
         for value in 1...2 {

@@ -109,7 +109,7 @@ private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(cou
             StageBox(try Body(arguments: arguments), context: context), at: location, batchCapacity: 4)
     }
 
-    @Test func `a source that has ended does not keep the line awake while the rest drains`() throws {
+    @Test func `a source that has ended does not keep the segment awake while the rest drains`() throws {
         let pool = PacketPool(slotCount: 4)
         let segment = PipelineSegment(
             [try step(EndedSource.self, pool), try step(SlowSink.self, pool)], hasOwnSource: true,
@@ -133,7 +133,7 @@ private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(cou
         #expect(segment.nextDeadline == milliseconds(900))
     }
 
-    @Test func `a source that breaks off ends its line when the rest has drained, not before`() throws {
+    @Test func `a source that breaks off ends its segment when the rest has drained, not before`() throws {
         let pool = PacketPool(slotCount: 4)
         let source = try step(
             BrokenSource.self, pool, at: SourceLocation(file: "pipeline", line: 1, column: 1))
@@ -149,7 +149,7 @@ private func milliseconds(_ count: Int64) -> Instant { .zero + .milliseconds(cou
     }
 
     @Test(arguments: [true, false])
-    func `a stage that asks for the end ends its branch itself, and no other line`(isBranch: Bool) throws {
+    func `a stage that asks for the end ends its branch itself, and no other segment`(isBranch: Bool) throws {
         let pool = PacketPool(slotCount: 4)
         let inlet = StageBox(
             BranchInlet(TeeBranch(capacity: 4, policy: .wait)),

@@ -35,7 +35,7 @@ import Testing
         #expect(try certificate.derivedKey(label: "sources") == first)
     }
 
-    @Test func `a file that holds no certificate is told`() throws {
+    @Test func `a file that holds no certificate is reported`() throws {
         let scratch = try Scratch()
         let path = scratch.file("nothing.pem")
         #expect(throws: ControlError.self) {

@@ -161,7 +161,7 @@ import Testing
     }
 
     /// In a process of its own, because the environment holds for all of it.
-    @Test func `a proxy for the web is not asked for the way to a server`() async {
+    @Test func `a proxy for the web is not asked for the route to a server`() async {
         await #expect(processExitsWith: .success) {
             setenv("http_proxy", "http://127.0.0.1:9", 1)
             let scratch = try Scratch()

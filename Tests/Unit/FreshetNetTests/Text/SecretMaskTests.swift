@@ -17,7 +17,7 @@ import Testing
         ("command='curl -H \"Authorization: §' ! a", "Bearer x\\\""),
         ("{\"name\":\"token=§\",\"members\":1}", "x"), ("there is no --Token=§", "x"),
     ])
-    func `a secret is masked by its place`(text: String, secret: String) {
+    func `a secret is masked by its position`(text: String, secret: String) {
         #expect(SecretMask().apply(to: text.replacing("§", with: secret)) == text.replacing("§", with: "***"))
     }
 

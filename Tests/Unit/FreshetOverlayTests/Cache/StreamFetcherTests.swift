@@ -182,7 +182,7 @@ struct StreamFetcherTests {
     @Test(
         "A gap is waited for as long as was asked, and a holder that comes in that time fills it",
         arguments: [true, false])
-    func patience(comes: Bool) {
+    func timeout(comes: Bool) {
         let bench = FetchBench(.live(first)) { $0.gapTimeout = .seconds(6) }
         bench.run(10)
         bench.run(5, isHeard: false)

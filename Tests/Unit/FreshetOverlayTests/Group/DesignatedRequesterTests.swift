@@ -22,7 +22,7 @@ import Testing
         #expect(role.isDesignated)
     }
 
-    @Test func ofManyCallersAFewStay() {
+    @Test func ofManyDesignatedRequestersAFewStay() {
         var first = DesignatedRequester(limit: 2, isDesignated: true)
         first.judge(Self.gap(atOnce: true, better: 1), isAnswered: true)
         #expect(first.isDesignated)
@@ -30,7 +30,7 @@ import Testing
         #expect(!first.isDesignated)
     }
 
-    @Test func whoAsksInVainGivesTheRoleUp() {
+    @Test func whoSendsNacksInVainGivesTheRoleUp() {
         var role = DesignatedRequester(limit: 2, isDesignated: true)
         for _ in 0..<3 { role.judge(Self.gap(atOnce: true), isAnswered: false) }
         #expect(role.isDesignated)
@@ -58,7 +58,7 @@ import Testing
             role.meetSharedLoss()
             #expect(!role.isDesignated)
         }
-        // They are no more: after a while its own losses make it a caller again.
+        // They are no more: after a while its own losses make it a designated requester again.
         for _ in 0..<200 { role.judge(Self.gap(atOnce: false), isAnswered: true) }
         #expect(role.isDesignated)
     }

@@ -39,7 +39,7 @@ import Testing
         #expect(census.roundTrip == .milliseconds(800))
     }
 
-    @Test func aReportStandsForNoMoreThanWasAskedFor() {
+    @Test func aReportStandsForNoMoreThanWasRequested() {
         var census = GroupCensus(size: 20, roundTrip: .milliseconds(100), roundTripLimit: .seconds(1))
         for second in 0..<8 {
             for member in 0..<20 {

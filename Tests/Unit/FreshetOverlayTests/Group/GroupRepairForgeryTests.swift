@@ -66,7 +66,7 @@ import Testing
         #expect(Self.outcome(bench) == (12, 12))
     }
 
-    @Test("Where members ask by unicast, nobody draws the requests to himself")
+    @Test("Where members send NACKs by unicast, nobody draws the requests to himself")
     func requestsGoToTheSource() {
         let bench = GroupBench(seed: 32)
         bench.add(delay: .milliseconds(10)) { $0.feedback = .unicast }
@@ -89,7 +89,7 @@ import Testing
         #expect(Self.outcome(bench) == (5, 5))
     }
 
-    // MARK: Callers that do not call
+    // MARK: Designated requesters that send no NACK
 
     @Test("Offers that are lies, of thousands, cost the next loss a wait and no packet", arguments: 1...6)
     func falseOffersCostOneWait(seed: UInt64) {
@@ -112,7 +112,7 @@ import Testing
         #expect(Self.outcome(bench) == (120, 120))
     }
 
-    @Test("Requests under the names of others make no crowd of callers")
+    @Test("Requests under the names of others make no crowd of designated requesters")
     func borrowedNamesMakeNoCrowd() {
         let bench = Requesters.islands(20, seed: 33, estimate: 60)
         bench.run(to: .zero + .milliseconds(1500))
@@ -145,7 +145,9 @@ import Testing
         }
     }
 
-    @Test("Reports of thousands that are not there change nothing for a group that has its caller")
+    @Test(
+        "Reports of thousands that are not there change nothing for a group that has its designated requester"
+    )
     func inventedReportsCostNoPacket() {
         let bench = Requesters.islands(20, seed: 34, estimate: 60)
         bench.run(to: .zero + .milliseconds(1500))
@@ -157,7 +159,8 @@ import Testing
         #expect(Self.outcome(bench) == (180, 180))
     }
 
-    @Test("With a false offer beside them they keep the group from asking a few times, and not for good")
+    @Test(
+        "With a false offer beside them they keep the group from sending NACKs a few times, and not for good")
     func silenceIsNotForGood() {
         let bench = Requesters.islands(20, seed: 34, estimate: 60)
         bench.give(Self.report(from: 5, flags: .isOffer), to: 0, from: 10_000, isLocal: false)

@@ -72,7 +72,7 @@ import Testing
             sequence += 1
         }
         let counts = bench.members[0].node.counts
-        // An eighth of the packets, and what may be asked for at once.
+        // An eighth of the packets, and what may be requested at once.
         #expect(counts.repairs <= 2000 / 8 + 129)
         #expect(counts.overLimit > 0)
         // Another one is still answered.
@@ -84,7 +84,7 @@ import Testing
         #expect(bench.members[0].node.counts.repairs == before + 1)
     }
 
-    @Test func aFloodOfManyAskersStaysInsideTheAllowance() {
+    @Test func aFloodOfManyRequestersStaysInsideTheBudget() {
         let bench = Self.group(2, seed: 23)
         var sequence: Int64 = 1000
         for round in 0..<3000 {

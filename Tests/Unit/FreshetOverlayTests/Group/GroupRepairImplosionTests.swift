@@ -76,7 +76,7 @@ import Testing
         Int(ProcessInfo.processInfo.environment["FRESHET_TEST_SCALE"] ?? "") ?? 1
     }
 
-    @Test func oneLossSharedByAThousandIsAskedForByFew() {
+    @Test func oneLossSharedByAThousandIsRequestedByFew() {
         for seed in 1...UInt64(Self.scale) {
             let outcome = Self.share(1000, losses: 12 * Self.scale, seed: seed)
             Self.describe("1,000 receivers, seed \(seed)", outcome)
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func oneLossSharedByTenThousandIsAskedForByFew() {
+    @Test func oneLossSharedByTenThousandIsRequestedByFew() {
         let outcome = Self.share(10_000, losses: 4 * Self.scale, seed: 3, settle: 2)
         Self.describe("10,000 receivers", outcome)
         #expect(outcome.meanPerMille <= 3000)

@@ -87,11 +87,12 @@ import Testing
         Self.describe("island of 200, 1 % each", outcome, localTrip: trip)
         #expect(outcome.healed == outcome.missing)
         let all = outcome.fromSource + outcome.fromNeighbours
-        // The first loss of the one who asks for the whole group is asked for there: it cannot know yet whose loss it is.
+        // The first loss of the group's designated requester is requested in the group: it cannot know yet whose loss it
+        // is.
         #expect((outcome.fromSource - 1) * 1000 <= all)
     }
 
-    @Test func whoseLossesAreItsOwnAsksAtOnce() {
+    @Test func whoseLossesAreItsOwnSendsNacksAtOnce() {
         // Thirty losses each: the first nine show that they are not shared.
         let trip = Nanoseconds.milliseconds(2)
         let outcome = Self.island(40, packets: 3_000, seed: 7, localTrip: trip) { _, _, random in
@@ -102,7 +103,7 @@ import Testing
         #expect(outcome.times[outcome.times.count / 2] <= trip)
     }
 
-    @Test func whatTheWholeIslandMissesIsAskedForOnce() {
+    @Test func whatTheWholeIslandMissesIsRequestedOnce() {
         let trip = Nanoseconds.milliseconds(2)
         let outcome = Self.island(200, packets: 300 * Self.scale, seed: 8, localTrip: trip) {
             sequence, _, _ in

@@ -3,7 +3,7 @@ import FreshetOverlay
 import FreshetWire
 import Testing
 
-/// One asks for all: it is found before the first loss, and stays although repairs are lost.
+/// One member sends NACKs for all: it is found before the first loss, and stays although repairs are lost.
 @Suite struct GroupRepairRequesterTests {
     static let roundTrip = Nanoseconds.milliseconds(100)
 
@@ -40,8 +40,9 @@ import Testing
         return ((left - seen).count * 1000 / roundTrip.count, record.groupRequests)
     }
 
-    @Test("The source names a caller before anything is lost", arguments: [60, 6_000] as [UInt64])
-    func aCallerIsNamedBeforeTheFirstLoss(estimate: UInt64) {
+    @Test(
+        "The source names a designated requester before anything is lost", arguments: [60, 6_000] as [UInt64])
+    func aDesignatedRequesterIsNamedBeforeTheFirstLoss(estimate: UInt64) {
         for seed in 1...8 as ClosedRange<UInt64> {
             let bench = Self.islands(20, seed: seed, estimate: estimate)
             // The members of a segment have agreed on one of them, and the first advice is heard.
@@ -52,8 +53,10 @@ import Testing
         }
     }
 
-    @Test("A repair that is lost leaves the group its caller", arguments: 1...8 as ClosedRange<UInt64>)
-    func lostRepairsLeaveTheCallerInItsPlace(seed: UInt64) {
+    @Test(
+        "A repair that is lost leaves the group its designated requester",
+        arguments: 1...8 as ClosedRange<UInt64>)
+    func lostRepairsLeaveTheDesignatedRequesterInItsPlace(seed: UInt64) {
         let bench = Self.islands(20, seed: seed, estimate: 6_000)
         bench.run(to: .zero + .milliseconds(1500))
         for round in 0..<8 as Range<Int64> {
@@ -67,8 +70,8 @@ import Testing
         }
     }
 
-    @Test("Who asks again because a repair was lost takes the role from nobody")
-    func repeatsOfOthersDoNotUnseatTheCaller() {
+    @Test("Who repeats a NACK because a repair was lost takes the role from nobody")
+    func repeatsOfOthersDoNotUnseatTheDesignatedRequester() {
         for seed in 1...4 as ClosedRange<UInt64> {
             let bench = Self.islands(20, seed: seed, estimate: 6_000)
             bench.run(to: .zero + .milliseconds(1500))

@@ -18,7 +18,7 @@ import Testing
         return Array(bytes[..<length])
     }
 
-    @Test func aLostPacketIsAskedForAndComesBack() {
+    @Test func aLostPacketIsRequestedAndComesBack() {
         let bench = GroupRepairHostileTests.group(1, seed: 1)
         bench.isLost = { sequence, _ in sequence == 1001 }
         for sequence in Int64(1000)..<1003 { bench.send(sequence) }
@@ -88,7 +88,7 @@ import Testing
         #expect(bench.members.dropFirst().allSatisfy { $0.node.counts.suppressed == 0 })
     }
 
-    @Test func digestsAreAnsweredByTheDesignatedReceiverAndAskedOnFor() {
+    @Test func theDesignatedReceiverServesDigestsAndRequestsWhatItLacks() {
         let bench = GroupBench(seed: 6)
         bench.backbone = .milliseconds(20)
         bench.add(delay: .milliseconds(1))
@@ -161,7 +161,7 @@ import Testing
         #expect(!isToldAgain && last.map { $0 > later + Self.digestMember.digestInterval } ?? true)
     }
 
-    @Test func digestsTellOfEveryHoleHoweverFarApart() {
+    @Test func digestsReportEveryGapHoweverFarApart() {
         var node = GroupRepair(Self.digestMember, random: PRNG(seed: 1))
         let start = Instant(nanoseconds: 1_000_000_000)
         let lost: [Int64] = [1001, 2500, 2600, 6000]
@@ -208,7 +208,7 @@ import Testing
         #expect(member.node.counts.groupRequests == 0)
     }
 
-    @Test func whatCannotComeInTimeIsNotAskedFor() {
+    @Test func whatCannotComeInTimeIsNotRequested() {
         let bench = GroupRepairHostileTests.group(1, seed: 8, latency: .milliseconds(5))
         bench.isLost = { sequence, _ in sequence == 1001 }
         for sequence in Int64(1000)..<1003 { bench.send(sequence) }

@@ -2,10 +2,10 @@ import FreshetCore
 import FreshetOverlay
 import Testing
 
-/// Segments that miss what all miss are not asked for it, and those that have it are asked in time.
+/// Segments that miss what all miss get no NACK for it, and those that have it get one in time.
 @Suite struct GroupRepairYieldTests {
     @Test("Requests for a loss that all share are few, those that stay on a segment counted too")
-    func segmentsAreNotAskedForWhatAllHaveLost() {
+    func segmentsGetNoNackForWhatAllHaveLost() {
         for seed in 1...3 as ClosedRange<UInt64> {
             let bench = GroupRepairRequesterTests.islands(12, of: 40, seed: seed, estimate: 480)
             bench.run(to: .zero + .milliseconds(3500))
@@ -23,7 +23,7 @@ import Testing
     @Test(
         "An elected member that alone misses a packet finds it on its segment, at once when it has found two there"
     )
-    func whatNobodyElseAsksForIsAskedOfTheSegment() throws {
+    func whatNobodyElseRequestsIsRequestedFromTheSegment() throws {
         let (bench, alone) = try Self.yieldingMember()
         bench.repairTimes = []
         for sequence in [1006, 1009, 1012] as [Int64] {
@@ -38,8 +38,8 @@ import Testing
         #expect(try #require(waits.last) < .milliseconds(20))
     }
 
-    /// A group of which all missed packet 1000, and its member that was elected by its segment, leaves what all miss to
-    /// the caller of another and knows of one neighbour.
+    /// A group of which all missed packet 1000, and its member that was elected by its segment, leaves what all miss to the
+    /// designated requester of another and knows of one neighbour.
     private static func yieldingMember() throws -> (bench: GroupBench, member: Int) {
         let bench = GroupRepairRequesterTests.islands(12, of: 10, seed: 5, estimate: 120)
         bench.run(to: .zero + .milliseconds(3500))
@@ -86,18 +86,20 @@ import Testing
         return bench.now
     }
 
-    @Test("An elected member that has asked its segment waits no longer because a neighbour asks the same")
+    @Test(
+        "An elected member that has sent a NACK to its segment waits no longer because a neighbour sends the same"
+    )
     func aNeighboursEchoCostsNoTime() throws {
         #expect(try Self.nacksGroup(isEchoed: true) == Self.nacksGroup(isEchoed: false))
     }
 
-    @Test("A group whose caller is gone is healed in time by those who yielded")
-    func theCallersSilenceIsNoticed() {
+    @Test("A group whose designated requester is gone is healed in time by those who yielded")
+    func theDesignatedRequestersSilenceIsNoticed() {
         for seed in 1...3 as ClosedRange<UInt64> {
             let bench = GroupRepairRequesterTests.islands(12, of: 10, seed: seed, estimate: 120)
             bench.run(to: .zero + .milliseconds(3500))
             _ = GroupRepairRequesterTests.lose(1000, of: bench)
-            // Whoever asked for all has the next packet, and so does not ask for it.
+            // The designated requester has the next packet, and so does not request it.
             let requesters = bench.members.indices.filter { bench.members[$0].node.counts.groupRequests > 0 }
             bench.isLost = { number, member in number == 1003 && !requesters.contains(member) }
             bench.sendAround(1003)

@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func oneAskerIsAnsweredAloneAndTwoTogether() {
+    @Test func oneRequesterIsAnsweredAloneAndTwoTogether() {
         var answers = PendingRetransmissions(capacity: 16)
         _ = answers.request(7, scope: .segment, onlyRequester: Peer(1), due: now, holdOff: holdOff, now: now)
         _ = answers.request(8, scope: .segment, onlyRequester: Peer(1), due: now, holdOff: holdOff, now: now)

@@ -15,7 +15,7 @@ import Testing
         #expect(!answer4)
     }
 
-    @Test func anAskerGetsItsShareAndOthersTheirs() {
+    @Test func aRequesterGetsItsShareAndOthersTheirs() {
         var table = RequesterTable(perMille: 125, burst: 10)
         var allowed = 0
         for _ in 0..<1000 {
@@ -27,7 +27,7 @@ import Testing
         #expect(answer5)
     }
 
-    @Test func newAskersDoNotWashAHeavyOneOut() {
+    @Test func newRequestersDoNotWashAHeavyOneOut() {
         var table = RequesterTable(perMille: 125, burst: 10)
         for _ in 0..<10 { _ = table.allow(Peer(7)) }
         for number in 100..<200 { _ = table.allow(Peer(UInt32(number))) }

@@ -10,7 +10,7 @@ import Testing
         #expect(!isDue && clock.due == nil)
     }
 
-    @Test func reportsComeAtTheRateAskedFor() {
+    @Test func reportsComeAtTheRateRequested() {
         var random = PRNG(seed: 2)
         var reports = 0
         for member in 0..<200 {

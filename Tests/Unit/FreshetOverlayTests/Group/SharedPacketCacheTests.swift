@@ -17,7 +17,7 @@ import Testing
         return packet
     }
 
-    @Test("The shelf keeps the last packets")
+    @Test("The shared cache keeps the last packets")
     func last() {
         let sharedCache = SharedPacketCache(capacity: 6)
         #expect(sharedCache.capacity == 8)
@@ -28,7 +28,7 @@ import Testing
         #expect(pool.usedCount == 8)
     }
 
-    @Test("A history of runs on a shelf holds what one of single packets holds", arguments: 1...20)
+    @Test("A history of runs on a shared cache holds what one of single packets holds", arguments: 1...20)
     func runs(seed: UInt64) throws {
         var random = PRNG(seed: seed)
         let sharedCache = SharedPacketCache(capacity: 128)
@@ -45,7 +45,7 @@ import Testing
                 if !isRun { inRuns.put(copy, now: .zero) }
             }
             if isRun { inRuns.putRun(next...next + count - 1, from: sharedCache) }
-            // What is lost leaves a hole, and may come later.
+            // What is lost leaves a gap, and may come later.
             next += count + (random.chance(1, in: 2) ? Int64(random.below(4)) : 0)
             if random.chance(1, in: 3) {
                 let late = packet(next - 2)
@@ -55,7 +55,8 @@ import Testing
             for sequence in next - 50...next {
                 #expect(single.contains(sequence) == inRuns.contains(sequence), "\(sequence) of \(next)")
             }
-            // Nothing is kept that is too old: the shelf's packets, and once more those of the other history at most.
+            // Nothing is kept that is too old: the shared cache's packets, and once more those of the other history at
+            // most.
             #expect(pool.usedCount <= 128 + 32 + 32)
             let hasCopies = try [
                 #require(single.range?.upperBound), #require(inRuns.range?.upperBound),

@@ -42,7 +42,7 @@ import Testing
         let (repeatedCount, missingCount) = (
             numbers.count - distinct.count, last - first + 1 - distinct.count
         )
-        // One packet may be under way when the role changes hands.
+        // One packet may be in flight when the role changes hands.
         #expect(repeatedCount <= 1 && missingCount <= lostLimit, comment)
         #expect(bench.next - last <= 3 && bench.members.count { $0.isBridge } == 1, comment)
     }

@@ -102,7 +102,7 @@ struct DeliveryLedgerTests {
     }
 
     @Test(
-        "A stop counts what is known to be missing in a silence, and not what is under way",
+        "A stop counts what is known to be missing in a silence, and not what is in flight",
         arguments: [0, 10] as [Int64])
     func stop(silence: Int64) {
         let bench = LedgerBench()

@@ -61,7 +61,7 @@ import Testing
         #expect(told.heartbeat.flags == [] && !told.isBye && told.name == "who")
     }
 
-    @Test func `bare packets are numbered from zero under a name of the sender's own`() throws {
+    @Test func `raw packets are numbered from zero under a name of the sender's own`() throws {
         var reports = SenderReports(name: CanonicalName("x"), ssrc: 8)
         let pool = PacketPool(slotCount: 1)
         for _ in 0..<5 {
@@ -75,7 +75,7 @@ import Testing
         #expect(pool.usedCount == 0)
     }
 
-    @Test func `another source's packets are counted anew and told of at once`() throws {
+    @Test func `another source's packets are counted from zero and reported at once`() throws {
         var reports = SenderReports(name: CanonicalName("x"), ssrc: 8)
         try note(5_000, ssrc: 2, at: start, &reports)
         _ = try write(&reports, at: start)
@@ -87,7 +87,7 @@ import Testing
         #expect(told.heartbeat.packetCount == 1)
     }
 
-    @Test func `a source that begins anew under its SSRC is counted anew and told of at once`() throws {
+    @Test func `a source that restarts under its SSRC is counted from zero and reported at once`() throws {
         var reports = SenderReports(name: CanonicalName("x"), ssrc: 8)
         try note(5_000, at: start, &reports)
         _ = try write(&reports, at: start)
@@ -99,7 +99,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a sender that answers requests says so often at the start, and where a stream begins anew`(
+    func `a sender that retransmits says so often at the start, and where a stream restarts`(
         isSecond: Bool
     ) throws {
         var reports = SenderReports(name: CanonicalName("x"), ssrc: 8, retransmits: true)
@@ -120,7 +120,7 @@ import Testing
         }
     }
 
-    @Test func `goodbye is said three times, and not by a sender that sent nothing`() throws {
+    @Test func `BYE is sent three times, and not by a sender that sent nothing`() throws {
         var reports = SenderReports(name: CanonicalName("x"), ssrc: 8)
         try note(1, at: start, &reports)
         var now = start
@@ -128,7 +128,7 @@ import Testing
             let told = try write(&reports, at: now, isEnding: true)
             #expect(told.isBye && told.heartbeat.flags == .isEnding)
             #expect(reports.hasByesLeft == left)
-            // Who stays to answer for the end says goodbye more slowly then.
+            // Who stays to retransmit the end sends BYE more slowly then.
             now = now + (left ? SenderReports.byeInterval : SenderReports.lingeringInterval)
             #expect(reports.deadline == now)
         }

@@ -15,14 +15,14 @@ import Testing
         return (0..<10).compactMap { _ in notice.explain(packet, wantsRTP: wantsRTP) }
     }
 
-    @Test func `the right stream under the wrong scheme is told once, with the right one`() throws {
+    @Test func `the right stream under the wrong scheme is reported once, with the right one`() throws {
         let bare = try said(of: transportPacket(1), wantsRTP: true)
         #expect(bare.count == 1 && bare[0].contains("udp:// instead of rtp://"))
         let wrapped = try said(of: rtp(1), wantsRTP: false)
         #expect(wrapped.count == 1 && wrapped[0].contains("rtp:// instead of udp://"))
     }
 
-    @Test func `a bare stream is known too where its packets cross the borders of datagrams`() throws {
+    @Test func `a raw stream is known too where its packets cross the borders of datagrams`() throws {
         let stream = (0..<9).flatMap { transportPacket($0) }
         let cut = try said(of: Array(stream[100..<1572]), wantsRTP: true)
         #expect(cut.count == 1 && cut[0].contains("udp:// instead of rtp://"))
@@ -40,7 +40,7 @@ import Testing
         #expect(told.count == 1 && told[0].contains("main profile") && told[0].contains("-p 0"))
     }
 
-    @Test func `another payload is told by its type, and control not at all`() throws {
+    @Test func `another payload is named by its type, and control not at all`() throws {
         var video = rtp(1, payloadType: 96)
         video[12] = 0x65
         #expect(try said(of: video, wantsRTP: true).first?.contains("payload type 96") == true)

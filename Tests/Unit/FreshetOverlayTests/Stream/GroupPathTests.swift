@@ -7,7 +7,7 @@ import Testing
 @Suite struct GroupPathTests {
     private let pool = PacketPool(slotCount: 2048)
 
-    @Test func `a stream too fast to be followed until its source answers is followed anew from then on`()
+    @Test func `a stream too fast to be followed until its source answers is followed again from then on`()
         throws
     {
         var random = PRNG(seed: 1)

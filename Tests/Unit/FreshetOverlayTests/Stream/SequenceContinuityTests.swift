@@ -12,7 +12,7 @@ import Testing
         return Int(numbers[numbers.count - 1] - numbers[0]) + 1 - numbers.count + bench.count(.lost)
     }
 
-    /// Back with timestamps that go on, or that begin anew too; and far ahead.
+    /// Back with timestamps that go on, or that restart too; and far ahead.
     @Test(
         arguments: [(0, nil), (65, nil), (0, 0), (30, 3_000_000_000), (20_000, nil), (50_000, 77)]
             as [(Int, UInt32?)])

@@ -109,7 +109,7 @@ import Testing
         #expect(selector.judge(first, 2, at(2_321)) == .foreign(isNews: true))
     }
 
-    @Test func `a goodbye is not the last word while a source pauses without SSRC, or may come back`() {
+    @Test func `a BYE is not the last word while a source pauses without SSRC, or may come back`() {
         var selector = follower(until: 200)
         #expect(!selector.mayGoOn(at(201), hasSSRC: true))
         #expect(selector.mayGoOn(at(300), hasSSRC: false))

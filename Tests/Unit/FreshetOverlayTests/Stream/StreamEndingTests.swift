@@ -21,13 +21,13 @@ import Testing
         #expect(!ending.isOver(received: 10, highest: 9, now: .distantFuture))
     }
 
-    @Test func `after the goodbye the end is when all came, or after the grace`() {
+    @Test func `after the BYE the end is when all came, or after the grace`() {
         let ending = ending(ControlDatagram(ssrc: 2, highest: 9, count: 10, isBye: true))
         #expect(ending.isOver(received: 10, highest: 9, now: now))
         #expect(!ending.isOver(received: 9, highest: 9, now: now))
-        // A duplicate stands for no packet that is still under way.
+        // A duplicate stands for no packet that is still in flight.
         #expect(!ending.isOver(received: 10, highest: 8, now: now))
-        // Nor do packets without numbers show whose goodbye it was.
+        // Nor do packets without numbers show whose BYE it was.
         #expect(!ending.isOver(received: 10, highest: nil, now: now))
         // Nor when the last packet has come, and one before it has not.
         #expect(!ending.isOver(received: 10, highest: 9, isInOrder: false, now: now))
@@ -37,7 +37,7 @@ import Testing
         #expect(ending.isOver(received: 10, highest: 9, isInOrder: false, now: last))
     }
 
-    @Test func `goodbyes repeated do not put the end off`() {
+    @Test func `BYEs repeated do not put the end off`() {
         var ending = StreamEnding()
         let report = ControlDatagram(ssrc: 2, highest: 9, count: 10, isBye: true)
         ending.read(report.bytes.span.bytes, ssrc: 2, now: now)
@@ -51,16 +51,16 @@ import Testing
         #expect(ending(report, ssrc: nil).deadline != nil)
     }
 
-    @Test func `a goodbye without a heartbeat ends after the grace`() {
+    @Test func `a BYE without a heartbeat ends after the grace`() {
         let ending = ending(ControlDatagram(ssrc: 2, isBye: true))
         #expect(!ending.isOver(received: 1000, highest: 999, now: now))
         #expect(ending.isOver(received: 0, highest: nil, now: now + StreamEnding.grace))
         #expect(ending.lostTail(after: 3) == 0)
     }
 
-    @Test func `a goodbye without a name is not believed while media goes on`() {
+    @Test func `a BYE without a name is not believed while media goes on`() {
         var ending = ending(ControlDatagram(ssrc: 4, isBye: true), ssrc: nil)
-        // Still under way.
+        // Still in flight.
         ending.disbelieve(after: now + .milliseconds(100))
         #expect(ending.isOver(received: 5, highest: nil, now: now + StreamEnding.grace))
         ending.disbelieve(after: now + .milliseconds(130))

@@ -25,7 +25,7 @@ import Testing
 
     /// With few packets all are followed, and what is missing among them is known when the source answers.
     @Test(arguments: [900, 1500] as [Int64])
-    func `a stream too fast to be followed until its source answers is followed anew from then on`(
+    func `a stream too fast to be followed until its source answers is followed again from then on`(
         count: Int64
     ) {
         var repair = receiver()

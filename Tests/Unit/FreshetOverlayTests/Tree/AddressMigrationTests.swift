@@ -48,7 +48,7 @@ import Testing
         #expect(addresses == [Self.address(2), Self.address(2), Self.address(7)])
     }
 
-    @Test func `a child that has moved takes its own slot again with a newer ticket`() {
+    @Test func `a child that has moved takes its own slot again with a newer admission token`() {
         var node = node(limit: 1)
         subscribe(2, to: &node, at: .zero)
         let newer = AdmissionToken(

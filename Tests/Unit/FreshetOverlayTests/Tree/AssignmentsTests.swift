@@ -19,7 +19,7 @@ import Testing
         #expect(state.links.link(to: Self.address(2)) == nil)
     }
 
-    @Test func `a member that has left follows no assignment that was under way`() {
+    @Test func `a member that has left follows no assignment that was in flight`() {
         var tokens: [UInt32: UInt32] = [:]
         var node = fedNode(&tokens)
         node.leave(now: at(20))

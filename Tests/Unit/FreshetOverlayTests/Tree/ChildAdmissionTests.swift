@@ -6,7 +6,9 @@ import Testing
 
 @Suite struct ChildAdmissionTests: PartSuite {
     @Test(arguments: [7, 8, 12, 13] as [UInt32])
-    func `a ticket is valid within two key periods, and needs a cookie at another host`(keyPeriod: UInt32) {
+    func `an admission token is valid within two key periods, and needs a cookie at another host`(
+        keyPeriod: UInt32
+    ) {
         var state = state()
         let admission = ChildAdmission(random: &state.random)
         state.membership.note(

@@ -19,7 +19,7 @@ import Testing
         #expect(warnings == [false, true])
     }
 
-    /// In a loop nobody hears anything but pulses, and a path that was lost is all that tells of it.
+    /// In a loop nobody hears anything but keepalives, and a path that was lost is all that tells of it.
     @Test func whoIsAboveIsSaidAgainWhileNothingComes() {
         var tokens: [UInt32: UInt32] = [:]
         var node = fedNode(limit: 2, &tokens)

@@ -27,7 +27,7 @@ import Testing
         return node
     }
 
-    @Test func whoIsDisplacedKeepsItsPlaceUntilItGoesAndNotForLong() {
+    @Test func whoIsDisplacedKeepsItsSlotUntilItGoesAndNotForLong() {
         for goesByItself in [true, false] {
             var node = node(limit: 1)
             subscribe(5, to: &node, at: at(10))
@@ -52,7 +52,7 @@ import Testing
     }
 
     /// A dead child would be there for seconds yet: who comes in its place is no overlap, and as many as are dead may come.
-    @Test func placesOfChildrenThatAreGoneAreFreeAtOnce() {
+    @Test func slotsOfChildrenThatAreGoneAreFreeAtOnce() {
         var node = node(limit: 4)
         for child in 5...8 { subscribe(UInt32(child), to: &node, at: at(10)) }
         for child in 5...7 { sendControl(&node, that: UInt32(child), .isGone, at: at(20)) }
@@ -65,7 +65,7 @@ import Testing
         #expect(node.children == [8, 9, 10, 11].map { MemberID($0) })
     }
 
-    @Test func whoCameEarlyIsHandedOverWhenThePlaceIsGivenBack() {
+    @Test func whoCameEarlyIsHandedOverWhenTheSlotIsGivenBack() {
         var node = fullNode(limit: 2)
         // This one comes early too, and then has its place for good.
         displace(10, by: 20, &node, at: at(20))
@@ -82,7 +82,7 @@ import Testing
         #expect(told.map(\.to) == [Self.address(21)])
     }
 
-    @Test func childThatIsGoneMakesRoomBeforeOneThatCameEarly() {
+    @Test func childThatIsGoneMakesSpaceBeforeOneThatCameEarly() {
         var node = fullNode(limit: 2)
         displace(10, by: 20, &node, at: at(20))
         sendControl(&node, that: 10, .stays, at: at(300))

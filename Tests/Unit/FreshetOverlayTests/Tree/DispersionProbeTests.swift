@@ -35,7 +35,8 @@ import Testing
         _ = node.read(span.bytes.extracting(first: count), from: address, now: now)
     }
 
-    /// Runs `node` for six seconds; `answer` is called for every train. Gives the trains, and the last report's uplink.
+    /// Runs `node` for six seconds; `answer` is called for every probe burst. Gives the bursts, and the last report's
+    /// uplink.
     private func run(
         _ node: inout TreeNode, _ answer: (inout TreeNode, _ nonce: UInt64, _ count: Int, Instant) -> Void
     ) -> (bursts: [Instant], kilobits: UInt32?) {
@@ -58,7 +59,7 @@ import Testing
         return (bursts, kilobits)
     }
 
-    @Test func threeTrainsSayWhatTheLineCarries() {
+    @Test func threeBurstsSayWhatTheLinkCarries() {
         var node = node()
         // 1228 bytes with their headers in 1.228 ms each.
         let found = run(&node) { node, nonce, count, now in
@@ -68,13 +69,13 @@ import Testing
         #expect(found.kilobits == 8_000)
     }
 
-    @Test func oneTrainThatWasHeldUpAndLostPacketsChangeNothing() {
+    @Test func oneBurstThatWasDelayedAndLostPacketsChangeNothing() {
         var node = node()
         var bursts = 0
         let found = run(&node) { node, nonce, count, now in
             bursts += 1
             let gap: UInt64 = bursts == 2 ? 40_000_000 : 1_228_000
-            // Lost at either end: as if the train were shorter.
+            // Lost at either end: as if the probe burst were shorter.
             for index in 1..<count - 1 { answer(&node, nonce, index, UInt64(index) * gap, at: now) }
         }
         #expect(found.kilobits == 8_000)
@@ -90,7 +91,7 @@ import Testing
         }
     }
 
-    @Test func aMirrorThatSaysNothingOrLiesMeasuresNothingOrWithinBounds() {
+    @Test func aReflectorThatSaysNothingOrLiesMeasuresNothingOrWithinBounds() {
         var silent = node()
         #expect(run(&silent) { _, _, _, _ in }.kilobits == 0)
         var forged = node()
@@ -116,7 +117,7 @@ import Testing
         #expect(least.kilobits == 1_000_000)
     }
 
-    @Test func `a member that is not the entry of its site sends no train`() {
+    @Test func `a member that is not the entry of its site sends no burst`() {
         var node = node()
         let state = StreamStateMessage(epoch: 2, hasEnded: false, highestSequence: 0, keyPeriod: 0)
         node.receive(.streamState(state), now: .zero)
@@ -126,7 +127,7 @@ import Testing
         #expect(run(&node) { _, _, _, _ in }.bursts.isEmpty)
     }
 
-    @Test func `a line that one train fills for most of a second gets no other`() {
+    @Test func `a link that one burst fills for most of a second gets no other`() {
         var node = node()
         let found = run(&node) { node, nonce, count, now in
             for index in 0..<count { answer(&node, nonce, index, UInt64(index) * 122_800_000, at: now) }

@@ -38,7 +38,7 @@ import Testing
         for second: Int64 in 0...12 {
             state.now = at(1_000 * second)
             if second == 1 { state.links.entries[0]?.down?.budget.noteDropped(50) }
-            // A new ticket makes the child subscribe again.
+            // A new admission token makes the child subscribe again.
             if second == 3 {
                 #expect(downstream.subscribe(request(5), from: Self.address(5), in: &state) == true)
             }

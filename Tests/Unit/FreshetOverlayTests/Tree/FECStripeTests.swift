@@ -62,7 +62,7 @@ import Testing
         #expect(found == wanted)
     }
 
-    @Test("sums of other streams, of other groups and of no form are none")
+    @Test("repair symbols of other streams, of other groups and of no form are none")
     func foreign() throws {
         let source = FECStripe(stripeCount: 4, isSource: true)
         let viewer = FECStripe(stripeCount: 2, isSource: false)

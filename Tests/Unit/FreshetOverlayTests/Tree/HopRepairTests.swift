@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test("What is missing is asked for at the parent, and at backups too once half of its time is over")
+    @Test("What is missing is requested from the parent, and from backups too once half of its time is over")
     func ladder() throws {
         let member = try Member()
         member.run(0..<1000, losing: [99])
@@ -95,7 +95,7 @@ import Testing
         #expect(late.first != member.parent && late.contains(member.parent))
     }
 
-    @Test("A new hole does not go to the backup with an old one")
+    @Test("A new gap does not go to the backup with an old one")
     func eachByItsAge() throws {
         let member = try Member()
         let fresh = Set(stride(from: 505 as Int64, to: 890, by: 3))
@@ -106,7 +106,7 @@ import Testing
         #expect(fresh.isSubset(of: ofParent.map { Int64($0) }))
     }
 
-    @Test("What the node has measured of the way to a new parent is known at once")
+    @Test("What the node has measured of the path to a new parent is known at once")
     func roundTrip() throws {
         let member = try Member()
         let (known, measured) = (member.repair.roundTrip, member.host.node.roundTrip(of: member.parent))
@@ -123,7 +123,7 @@ import Testing
         #expect(member.nextAnswered(at: 100) == member.child)
     }
 
-    @Test("A child is not blamed for what its parent misses too, nor for asking twice")
+    @Test("A child is not blamed for what its parent misses too, nor for a repeated NACK")
     func blame() throws {
         let member = try Member()
         member.run(0..<100, losing: [60, 61])

@@ -70,7 +70,7 @@ import Testing
         say(.located(sighting), to: &node, from: Self.reflectors[reflector], at: now)
     }
 
-    @Test func bothMirrorsAreAskedAtOnceAndWhatTheySayIsTold() {
+    @Test func bothReflectorsAreAskedAtOnceAndWhatTheySayIsReported() {
         var node = node()
         let requested = node.takeSaid()
         #expect(requested.map(\.to) == Self.reflectors)
@@ -83,7 +83,7 @@ import Testing
         #expect(outside.first?.seen.map(\.cookie) == [0, 1])
     }
 
-    @Test func theMappingIsKeptOpenAndOnlyAChangeIsTold() {
+    @Test func theMappingIsKeptOpenAndOnlyAChangeIsReported() {
         var node = node()
         _ = node.takeSaid()
         for port: UInt16 in [40_000, 40_000, 40_007] {
@@ -99,7 +99,7 @@ import Testing
         }
     }
 
-    @Test func aMirrorThatSaysNothingIsAskedFiveTimesAndThenTheOtherIsBelieved() {
+    @Test func aReflectorThatSaysNothingIsAskedFiveTimesAndThenTheOtherIsBelieved() {
         var node = node()
         _ = node.takeSaid()
         answer(&node, 0, port: 40_000)
@@ -112,7 +112,7 @@ import Testing
         #expect(told(&node).map { $0.seen.count } == [1])
     }
 
-    @Test func withoutANatTheMirrorsAreLeftAlone() {
+    @Test func withoutANatTheReflectorsAreLeftAlone() {
         var node = node()
         _ = node.takeSaid()
         for reflector in 0..<2 {

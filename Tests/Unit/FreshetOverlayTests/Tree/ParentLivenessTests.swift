@@ -18,7 +18,7 @@ import Testing
 
     /// On a machine that has stood still everybody seems silent to everybody. Member 2 is to be missed at 210 ms.
     @Test(arguments: [(220, 240), (270, 330), (400, 500)] as [(Int64, Int64)])
-    func whoWasHeldUpItselfGivesItsParentAsLongAgainAndNoLonger(called: Int64, excused: Int64) {
+    func whoWasStalledItselfGivesItsParentAsLongAgainAndNoLonger(called: Int64, excused: Int64) {
         for isThere in [true, false] {
             var node = child()
             node.advance(to: at(called))
@@ -34,8 +34,8 @@ import Testing
         }
     }
 
-    /// Levels above that wait are counted from pulse to pulse; round a loop they have no end.
-    @Test func whoWaitsInALoopOfPulsesDoesNotWaitForEver() {
+    /// Levels above that wait are counted from keepalive to keepalive; round a loop they have no end.
+    @Test func whoWaitsInALoopOfKeepalivesDoesNotWaitForEver() {
         var tokens: [UInt32: UInt32] = [:]
         var node = fedNode(&tokens)
         _ = sent(&node)

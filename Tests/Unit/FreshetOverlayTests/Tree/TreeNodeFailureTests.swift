@@ -43,7 +43,7 @@ import Testing
         #expect(world.hurt() == [])
         for child in children {
             let moves = world.hosts[child].movedAt.filter { $0 >= failed }
-            // Detection (100 ms and what is under way), a round trip to the backup, and its first packet.
+            // Detection (100 ms and what is in flight), a round trip to the backup, and its first packet.
             let limit: Nanoseconds = fault == .deaf ? .milliseconds(2_000) : .milliseconds(600)
             #expect(moves.first.map { $0 - failed < limit } == true)
         }
@@ -163,7 +163,7 @@ import Testing
         }
     }
 
-    @Test func theGoodbyeReachesEverybody() {
+    @Test func theByeReachesEverybody() {
         let world = TreeWorld(.init())
         world.run(until: .seconds(5))
         world.isEmitting = false

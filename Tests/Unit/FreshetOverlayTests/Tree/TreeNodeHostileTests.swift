@@ -33,7 +33,7 @@ import Testing
         return node
     }
 
-    @Test func aTicketThatComesBeforeItsParentKnowsTheStreamIsNeitherTakenNorRefused() {
+    @Test func anAdmissionTokenThatComesBeforeItsParentKnowsTheStreamIsNeitherTakenNorRefused() {
         var configuration = TreeNodeConfiguration()
         configuration.linkLimit = 8
         var node = TreeNode(configuration: configuration, random: PRNG(seed: 1), now: .zero)
@@ -141,7 +141,7 @@ import Testing
         #expect(node.childCount == 1)
     }
 
-    @Test func aTicketThatVouchesForAHostIsGoodThereAndNeedsACookieElsewhere() {
+    @Test func anAdmissionTokenThatVouchesForAHostIsGoodThereAndNeedsACookieElsewhere() {
         var node = node()
         let vouched = AdmissionToken(
             epoch: 0xABC0, parent: MemberID(1), child: TreeNodeHostileTests.child, stripes: StripeSet(0),
@@ -177,7 +177,7 @@ import Testing
         )
     }
 
-    @Test func aForgedAnOldAndAReplayedTicketAreRefused() {
+    @Test func aForgedAnOldAndAReplayedAdmissionTokenAreRefused() {
         var node = node()
         let home = TreeNodeHostileTests.home
         let cookie = cookie(of: &node, for: home)
@@ -201,8 +201,9 @@ import Testing
         #expect(node.childCount == 1)
     }
 
-    /// A coordinator that comes back counts its tickets from the beginning, while children of before are still there.
-    @Test func `a ticket is not taken for another one with the same serial`() {
+    /// A coordinator that comes back counts its admission tokens from the beginning, while children of before are still
+    /// there.
+    @Test func `an admission token is not taken for another one with the same serial`() {
         var node = node()
         for (child, address) in [
             (MemberID(2), TreeNodeHostileTests.home), (MemberID(3), TreeNodeHostileTests.elsewhere),
@@ -215,7 +216,7 @@ import Testing
         #expect(node.childCount == 2)
     }
 
-    @Test func `children of other stripes than there are now are forgotten, and have their places free`() {
+    @Test func `children of other stripes than there are now are forgotten, and have their slots free`() {
         var node = node()
         let home = TreeNodeHostileTests.home
         let cookie = cookie(of: &node, for: home)
@@ -226,7 +227,7 @@ import Testing
         #expect(node.childCount == 1 && node.forwardLinks(of: 0).count == 1)
     }
 
-    @Test func noTicketMakesMorePlacesThanThereAre() {
+    @Test func noAdmissionTokenMakesMoreSlotsThanThereAre() {
         var node = node()
         for number in 0..<6 {
             let address = PeerAddress(v4: 0xC000_0200 | UInt32(number), port: 7)
@@ -262,7 +263,7 @@ import Testing
         #expect(node.tally.rejectedCount == before + 2)
         var assign = AssignMessage()
         assign.stripes = StripeSet(first: 16)
-        // Itself as its own parent, and an offer whose ticket is for another.
+        // Itself as its own parent, and an offer whose admission token is for another.
         assign.offers = [
             ParentOffer(
                 member: MemberID(1), address: TreeNodeHostileTests.home, admissionToken: admissionToken()),

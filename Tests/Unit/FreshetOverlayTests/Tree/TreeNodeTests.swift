@@ -16,8 +16,8 @@ import Testing
         #expect(world.hosts[0].sentPackets <= world.emitted.count * 4 + 200)
     }
 
-    /// Tickets are of the coordinator's era, a minute each: a source that does not hear of it refuses everybody who comes
-    /// minutes later, until the last of its first children is gone and the whole tree with it.
+    /// Admission tokens are of the coordinator's key period, a minute each: a source that does not hear of it refuses
+    /// everybody who comes minutes later, until the last of its first children is gone and the whole tree with it.
     @Test func theSourceTakesChildrenAsLongAsTheStreamLasts() {
         var settings = TreeWorld.Settings()
         settings.viewers = 3

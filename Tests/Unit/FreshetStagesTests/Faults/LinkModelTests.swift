@@ -56,7 +56,7 @@ import Testing
             burstCount += 1
         }
         let mean = 100 * lost / burstCount
-        // Independent losses fall together by chance: 1 / (1 − p).
+        // Independent losses fall together at random: 1 / (1 − p).
         let ideal = burst == 1 ? 100_000_000 / (1_000_000 - loss) : burst * 100
         #expect(abs(mean - ideal) <= ideal / 10, "mean burst \(mean) of 100, expected \(ideal)")
     }
@@ -77,7 +77,7 @@ import Testing
         if interval == 1 { #expect(abs(lost / runs - 26) <= 4) } else { #expect(lost / runs <= 2) }
     }
 
-    @Test func `a cut link passes nothing, and what passes else meets the same dice`() {
+    @Test func `a cut link passes nothing, and what passes else meets the same random numbers`() {
         let change: (inout LinkModel.Configuration) -> Void = {
             $0.loss = 50_000
             $0.jitter = .milliseconds(5)
@@ -106,7 +106,7 @@ import Testing
         #expect(verdicts(1000, seed: 9, change) != verdicts(1000, seed: 10, change))
     }
 
-    @Test func oneSettingDoesNotShiftTheDiceOfAnother() {
+    @Test func oneSettingDoesNotShiftTheRandomNumbersOfAnother() {
         let plain = verdicts(20_000, seed: 4) { $0.jitter = .milliseconds(30) }
         let lossy = verdicts(20_000, seed: 4) {
             $0.jitter = .milliseconds(30)

@@ -24,7 +24,7 @@ import Testing
         #expect(link.randomCuts.leastUp == .seconds(1) && link.randomCuts.count == 9)
     }
 
-    @Test func `what is not a cut is told`() {
+    @Test func `what is not a cut is reported`() {
         for text in ["2s", "2s+", "x+1s", "1s+2s+3s"] {
             #expect(throws: StageError.self) { _ = try read([("cuts", text)]) }
         }

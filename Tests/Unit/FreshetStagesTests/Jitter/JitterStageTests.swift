@@ -104,7 +104,7 @@ extension StageBench where Body: ~Copyable {
         #expect(bench.notices().isEmpty)
     }
 
-    @Test func `where the packets say how long they wait there is room for the longest time`() throws {
+    @Test func `where the packets say how long they wait there is space for the longest time`() throws {
         let arguments = try StageArguments(descriptor: JitterStage.descriptor, texts: [("latency", "auto")])
         let bench = try StageBench(JitterStage(arguments: arguments), slots: 20_000)
         // 12 500 packets wait.
@@ -121,7 +121,7 @@ extension StageBench where Body: ~Copyable {
         #expect(bench.seen.map(\.sequence) == Array(0..<16_000))
     }
 
-    @Test func `that more packets would have to wait than can is told once`() throws {
+    @Test func `that more packets would have to wait than can is reported once`() throws {
         let bench = try StageBench(JitterStage(latency: .milliseconds(200), capacity: 64))
         for index in 0..<1000 as Range<Int64> {
             try bench.give(index, at: milliseconds(index), timestamp: UInt32(index * 90))
@@ -148,7 +148,7 @@ extension StageBench where Body: ~Copyable {
         #expect(bench.seen[1_150].instant < milliseconds(1_150 + 51))
     }
 
-    @Test func whoWasHeldUpWaitsAsMuchLongerForWhatIsMissing() throws {
+    @Test func whoWasStalledWaitsAsMuchLongerForWhatIsMissing() throws {
         let bench = try StageBench(JitterStage(latency: .milliseconds(50)))
         for index in 0..<1_200 as Range<Int64> where index != 500 && index != 1_000 {
             // Nobody calls the stage from 1030 to 1040.

@@ -61,7 +61,7 @@ import Testing
         #expect(timeline.jumpCount == 0)
     }
 
-    @Test func afterARestartTheLineGoesOn() {
+    @Test func afterARestartTheTimelineGoesOn() {
         var timeline = SourceTimeline(bitCount: 32, ticksPerUnit: 300)
         for index in 0..<100 { _ = place(&timeline, UInt64(index) * step, index) }
         timeline.restart()

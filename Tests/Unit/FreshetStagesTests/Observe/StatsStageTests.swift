@@ -57,7 +57,7 @@ import Testing
         return stream
     }
 
-    @Test func aCleanStreamIsToldByItsRate() throws {
+    @Test func aCleanStreamIsDescribedByItsRate() throws {
         let lines = try notices(stream(2_500), step: .milliseconds(1))
         #expect(lines.count == 3)
         #expect(lines.first?.hasPrefix("10.528 Mbit/s, 1000 packets/s, 0 missing, 0 out of order") == true)

@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    /// Instants at which packets 1 ms apart leave, when the stage behind takes nothing for `wait`.
+    /// Instants at which packets 1 ms apart leave, when the next stage takes nothing for `wait`.
     private func departures(waiting wait: Nanoseconds, follows: Bool) throws -> [Int64] {
         var configuration = Pacer.Configuration()
         configuration.followsSource = follows

@@ -78,7 +78,7 @@ import Testing
         #expect(worst < 40_000_000)
     }
 
-    @Test func aLongStallStartsTheScheduleAnew() {
+    @Test func aLongStallRestartsTheSchedule() {
         var pacer = Pacer()
         _ = pacer.departure(of: MediaTime(ticks: 0), now: at(0))
         let late = at(2_000_000_000)

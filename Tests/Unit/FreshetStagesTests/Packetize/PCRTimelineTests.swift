@@ -62,7 +62,7 @@ import Testing
         expectConstant(made, bitRate: bitRate, tolerance: 3)
     }
 
-    @Test func manyJumpsAndWrapsKeepTheLine() {
+    @Test func manyJumpsAndWrapsKeepTheTimeline() {
         let bitRate: Int64 = 15_000_000
         var random = PRNG(seed: 13)
         var stream = MadeStream(seed: 13)

@@ -87,7 +87,7 @@ import Testing
     }
 }
 
-/// Bytes that are not whole packets, little room, and input that stays away.
+/// Bytes that are not whole packets, little space, and input that stays away.
 @Suite struct TSPacketizerSpaceTests {
     @Test func strayBytesTravelInTheirPlace() {
         var random = PRNG(seed: 5)
@@ -95,7 +95,7 @@ import Testing
         var bytes: [UInt8] = (0..<777).map { _ in UInt8(truncatingIfNeeded: random.next()) }
         stream.constant(3_000, bitRate: 4_000_000, spacing: 50)
         bytes += stream.bytes[0..<(1_000 * 188)]
-        // A hole in a packet, and an insertion between two.
+        // A gap in a packet, and an insertion between two.
         bytes += stream.bytes[(1_000 * 188 + 60)..<(2_000 * 188)]
         bytes += [1, 2, 3, 0x47, 5]
         bytes += stream.bytes[(2_000 * 188)...]

@@ -70,7 +70,7 @@ struct DedupStageTests {
     }
 
     @Test("A packet without a number passes")
-    func bare() throws {
+    func raw() throws {
         let bench = try bench()
         for _ in 0..<3 { try bench.give(at: milliseconds(1)) { $0.append(byteCount: 188) { _ in } } }
         #expect(bench.seen.count == 3)

@@ -2,10 +2,10 @@ import FreshetCore
 import FreshetStages
 import Testing
 
-/// A thread that was held up finds all at once what came meanwhile, by one socket after the other.
+/// A thread that was stalled finds all at once what came meanwhile, by one socket after the other.
 @Suite struct GapExpiryTests {
-    /// Gives packets by `paths`, one after the other as far as there is room, at `now`, which is later than all of
-    /// them came; then lets the stage go on.
+    /// Gives packets by `paths`, one after the other as far as there is space, at `now`, which is later than all of them
+    /// came; then lets the stage go on.
     private func catchUp<Body: Stage & ~Copyable>(
         _ bench: StageBench<Body>, _ paths: [[Sent]], now: Instant
     ) throws {

@@ -22,7 +22,7 @@ import Testing
         #expect(bench.context.counters[.lost] == Int(gap))
         #expect(bench.seen.count == 2000)
         #expect(bench.context.counters[.discontinuities] == 0)
-        // The packets behind the hole waited no longer than the latency.
+        // The packets after the gap waited no longer than the latency.
         #expect(bench.seen[1000].instant <= milliseconds(3050))
         #expect(bench.seen[1999].instant == milliseconds(3999))
     }
@@ -92,7 +92,7 @@ import Testing
     }
 
     @Test(arguments: [(30, 0), (200, 1)])
-    func `that a full ring gives up a gap before its time is told once`(latency: Int, count: Int) throws {
+    func `that a full ring gives up a gap before its time is reported once`(latency: Int, count: Int) throws {
         let bench = try bench(latency: Int64(latency), capacity: 64)
         for index in 0..<1000 as Range<Int64> where index % 250 != 249 {
             try bench.give(index, at: milliseconds(index))
@@ -110,7 +110,7 @@ import Testing
         for epoch in 0..<200 as Range<UInt32> {
             let start = Int64(random.below(65_536))
             var numbers = Array(start..<(start + 300))
-            // One hole, and blocks of 20 shuffled.
+            // One gap, and blocks of 20 shuffled.
             numbers.remove(at: 10 + Int(random.below(200)))
             expected += numbers
             lost += 1

@@ -59,7 +59,7 @@ import Testing
         #expect(bench.context.counters[.late] == 0)
     }
 
-    @Test func `where the packets say how long a gap may wait there is room for the longest time`() throws {
+    @Test func `where the packets say how long a gap may wait there is space for the longest time`() throws {
         let arguments = try StageArguments(descriptor: ReorderStage.descriptor, texts: [("latency", "auto")])
         let bench = try StageBench(ReorderStage(arguments: arguments), slots: 16_384)
         // The gap is filled after 4.4 s, and 11 000 packets have waited behind it.

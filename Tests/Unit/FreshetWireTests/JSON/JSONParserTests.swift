@@ -34,7 +34,7 @@ import Testing
         #""a"#, #""\x""#, #""\u12g4""#, "1 2", "{\"a\":1,\"a\":2}", "\"\u{01}\"", "\u{FEFF}1", "NaN", "{a:1}",
         "/**/1",
     ])
-    func whatIsNoJSONIsRefusedWithItsPlace(text: String) {
+    func whatIsNoJSONIsRefusedWithItsPosition(text: String) {
         #expect(message(text)?.contains("byte") == true)
     }
 

@@ -3,7 +3,7 @@ import FreshetWire
 import Testing
 
 @Suite struct CompoundWriterTests {
-    @Test func everythingASenderSaysFitsTheRoomNamedForIt() {
+    @Test func everythingASenderSaysFitsTheSpaceNamedForIt() {
         let longest = CanonicalName(String(repeating: "n", count: CanonicalName.capacity))
         let wire = Wire(byteCount: CompoundWriter.sufficientByteCount) { span in
             var writer = CompoundWriter(&span)
@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test func aPacketThatDoesNotFitIsLeftOutWhole() {
-        // Room for the RR and half an SDES: the RR stands alone, and what would fit behind is not written either.
+        // Space for the RR and half an SDES: the RR stands alone, and what would fit behind is not written either.
         let wire = Wire.compound(byteCount: 20) { writer in
             writer.writeReceiverReport(ssrc: 1)
             writer.writeDescription(ssrc: 1, name: CanonicalName("eleven bytes"))

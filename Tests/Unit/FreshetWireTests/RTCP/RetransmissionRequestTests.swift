@@ -42,7 +42,7 @@ import Testing
         }
     }
 
-    @Test func whatAsksForNothingIsNoRequest() {
+    @Test func whatRequestsNothingIsNoRequest() {
         let none = [
             "81CD0002 00000007 0A0B0C0D", "82CD0003 00000007 0A0B0C0D 01008001", "80CC0002 0A0B0C0C 52495354",
             "81CC0003 0A0B0C0C 52495354 01000009", "80CC0003 0A0B0C0C 46525348 01000009",

@@ -42,7 +42,7 @@ import Testing
     }
 
     @Test func doesNotBelieveAFieldThatContradictsItself() throws {
-        // 184 bytes of field, or 183 with a payload behind: no packet has that room.
+        // 184 bytes of field, or 183 with a payload behind: no packet has that space.
         for hex in ["47 01 00 20 B8 10", "47 01 00 30 B7 10"] {
             let packet = try #require(TSPacketTests.packet(hex).read { TSPacket(parsing: $0) })
             #expect(packet.payloadByteCount == 0 && packet.flags == [])

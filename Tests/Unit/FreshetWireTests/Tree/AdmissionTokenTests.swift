@@ -11,7 +11,7 @@ import Testing
             backupStripes: StripeSet(rawValue: 8), keyPeriod: 5, serial: 6, key: key)
     }
 
-    @Test func onlyTheKeyThatMadeATicketKnowsIt() {
+    @Test func onlyTheKeyThatMadeAnAdmissionTokenKnowsIt() {
         #expect(admissionToken.isGenuine(key: key))
         #expect(!admissionToken.isGenuine(key: SipKey(low: 11, high: 23)))
         var forged = admissionToken
@@ -31,7 +31,7 @@ import Testing
         #expect(AdmissionToken(hexadecimal: "02" + text.dropFirst(2)) == nil)
     }
 
-    @Test func aTicketVouchesForOneHostAtAnyPort() throws {
+    @Test func anAdmissionTokenVouchesForOneHostAtAnyPort() throws {
         let home = try #require(PeerAddress("192.0.2.1:5004"))
         var vouched = AdmissionToken(
             epoch: 1, parent: MemberID(2), child: MemberID(3), stripes: StripeSet(rawValue: 4),
@@ -48,7 +48,7 @@ import Testing
         #expect(!vouched.isGenuine(key: key))
     }
 
-    @Test func whereThePortIsKnownATicketVouchesForItAlone() throws {
+    @Test func whereThePortIsKnownAnAdmissionTokenVouchesForItAlone() throws {
         let home = try #require(PeerAddress("192.0.2.1:5004"))
         let vouched = AdmissionToken(
             epoch: 1, parent: MemberID(2), child: MemberID(3), stripes: StripeSet(rawValue: 4),

@@ -62,7 +62,7 @@ import Testing
             hello == LinkMessage.helloByteCount && cookie == LinkMessage.cookieByteCount && cookie <= hello)
     }
 
-    @Test func aMirrorsAnswerIsNoLongerThanWhatAskedForIt() {
+    @Test func aReflectorsAnswerIsNoLongerThanTheRequest() {
         let asked = wire(.locate(nonce: 1)).bytes.count
         let told = wire(.located(Sighting(nonce: 1, address: PeerAddress(v4: 1, port: 2), cookie: 3))).bytes
             .count

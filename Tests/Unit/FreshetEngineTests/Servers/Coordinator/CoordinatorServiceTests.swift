@@ -150,7 +150,7 @@ import Testing
         }
     }
 
-    @Test func `a channel that was refused is opened anew, and is watched as before`() throws {
+    @Test func `a channel that was refused is opened again, and is watched as before`() throws {
         let service = try start()
         var random = PRNG(seed: 1)
         let channel = try CoordinatorChannel(service.joinURL(name: "show"), random: &random)
@@ -214,7 +214,7 @@ import Testing
         service.stop()
     }
 
-    @Test func `empty streams make room, and those without a source for one that has; others may try again`()
+    @Test func `empty streams make space, and those without a source for one that has; others may try again`()
         throws
     {
         let service = try start { $0.streamLimit = 1 }
@@ -258,7 +258,7 @@ import Testing
         service.stop()
     }
 
-    @Test func `a flood at the mirrors keeps nobody from joining, and they answer on`() throws {
+    @Test func `a flood at the reflectors keeps nobody from joining, and they answer on`() throws {
         let service = try start()
         let source = try ServiceClient(service.sourceURL(name: "show"), seed: 1)
         try source.join(.source, port: 5_000)

@@ -80,8 +80,8 @@ struct FeedListenerTests {
         #expect(try bench.fetch(bench.admissionToken(), by: family).numbers == Array(100..<300))
     }
 
-    @Test("Nothing is served without a ticket, or with one of another holder, epoch or time")
-    func tickets() throws {
+    @Test("Nothing is served without an admission token, or with one of another holder, epoch or time")
+    func admissionTokens() throws {
         let bench = try FeedBench()
         for admissionToken in [
             nil, bench.admissionToken(key: SipKey(low: 9, high: 9)), bench.admissionToken(epoch: 4),

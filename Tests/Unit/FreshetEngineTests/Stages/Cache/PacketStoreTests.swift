@@ -64,7 +64,7 @@ struct PacketStoreTests {
     }
 
     @Test(
-        "Whatever byte is changed and wherever the file is cut, only good packets are read, and the loss is told"
+        "Whatever byte is changed and wherever the file is cut, only good packets are read, and the loss is reported"
     )
     func damage() throws {
         let scratch = try Scratch()

@@ -137,7 +137,8 @@ private final class ExecBench {
         #expect(try bench.isDone(inStepsOf: .milliseconds(100)))
     }
 
-    @Test func `a program that works on at the end of the stream is waited for, and that is told`() throws {
+    @Test func `a program that works on at the end of the stream is waited for, and that is reported`() throws
+    {
         let scratch = try Scratch()
         let gate = scratch.file("gate")
         let command = "until [ -e \(gate) ]; do sleep 0.01; done; echo done >\(scratch.file("result"))"

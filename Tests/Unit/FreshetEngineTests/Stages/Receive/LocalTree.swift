@@ -114,7 +114,7 @@ final class LocalMember {
     /// The first payload byte of every packet that came, by its number.
     private(set) var received: [Int64: UInt8] = [:]
     private(set) var failure: String?
-    /// The stages behind it take nothing, like a player that is paused.
+    /// The downstream stages take nothing, like a player that is paused.
     var isPaused = false
     /// It is turned no more, like a process that was stopped.
     var isStopped = false

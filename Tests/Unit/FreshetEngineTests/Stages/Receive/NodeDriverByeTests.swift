@@ -5,9 +5,9 @@ import Testing
 @testable import FreshetEngine
 @testable import FreshetOverlay
 
-/// Goodbyes that are not the source's.
+/// BYEs that are not the source's.
 extension NodeDriverTests {
-    @Test func `another program's goodbye ends no bare stream that goes on`() throws {
+    @Test func `another program's BYE ends no raw stream that goes on`() throws {
         let (bench, port) = try loopback(scheme: "udp")
         let hand = try Hand("127.0.0.1", port)
         let neighbour = try Hand("127.0.0.1", port)
@@ -27,13 +27,13 @@ extension NodeDriverTests {
         }
         try bench.run(untilSeen: count)
         #expect(!bench.isFinished)
-        // What was said of the other stream does not keep this one's own goodbye from being heard.
+        // What was said of the other stream does not keep this one's own BYE from being heard.
         hand.tell(ControlDatagram(ssrc: 78, highest: 4, count: 5, isBye: true))
         try bench.run { bench.isFinished }
         #expect(bench.seen.count == count)
     }
 
-    @Test func `who fills a pause and says goodbye ends nothing, and the source goes on`() throws {
+    @Test func `who fills a pause and sends BYE ends nothing, and the source goes on`() throws {
         let (bench, port) = try loopback()
         let hand = try Hand("127.0.0.1", port)
         for sequence in 0..<10 { hand.send(rtp(sequence)) }

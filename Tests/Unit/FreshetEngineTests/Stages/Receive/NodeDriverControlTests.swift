@@ -5,9 +5,9 @@ import Testing
 
 @testable import FreshetEngine
 
-/// Who is asked for what is missing.
+/// Where NACKs go.
 extension NodeDriverTests {
-    /// True when `hand` has been asked for packets.
+    /// True when `hand` has been sent a NACK.
     private func isAsked(
         _ hand: borrowing Hand, _ reader: inout DatagramReader, _ pool: PacketPool
     ) throws -> Bool {

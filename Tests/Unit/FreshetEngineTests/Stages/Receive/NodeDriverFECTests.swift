@@ -6,7 +6,7 @@ import Testing
 @testable import FreshetEngine
 
 @Suite struct NodeDriverFECTests {
-    @Test func `a burst is mended by sliding-window parity`() throws {
+    @Test func `a burst is recovered by sliding-window FEC`() throws {
         let bench = try FECBench(fec: "rlc:20%:60ms")
         bench.isLost = { (40..<46).contains($0) }
         try bench.send(0..<100)
@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test(arguments: ["2022-1:5x5", "2022-1:5x5:columns", "2022-1:10x10", "2022-1:4x6"])
-    func `a loss in each column is mended by parity of the matrix`(_ fec: String) throws {
+    func `a loss in each column is recovered by parity of the matrix`(_ fec: String) throws {
         let bench = try FECBench(fec: fec)
         bench.isLost = { (203..<206).contains($0) || $0 == 230 }
         try bench.send(0..<420)
@@ -27,7 +27,7 @@ import Testing
         #expect((bench.heard[4] ?? 0 > 0) == !fec.contains("columns"))
     }
 
-    @Test func `what is at the very end is mended too`() throws {
+    @Test func `what is at the very end is recovered too`() throws {
         let bench = try FECBench(fec: "rlc:10%:60ms")
         bench.isLost = { $0 >= 97 }
         try bench.send(0..<100)

@@ -10,8 +10,8 @@ import Testing
     private static let group = "239.77.252.3"
     private static let ssrc: UInt32 = 2
 
-    @Test("Repairs of others fill holes and nothing else, whatever numbers they carry")
-    func onlyHolesAreFilled() throws {
+    @Test("Repairs of others fill gaps and nothing else, whatever numbers they carry")
+    func onlyGapsAreFilled() throws {
         let port = freePort()
         let bench = try StreamBench.receiver(
             "rtp://\(Self.group):\(port)?interface=lo", [("repair", "on")], slotCount: 4096)

@@ -104,7 +104,9 @@ private final class Stranger {
         #expect(tree.source.linkCount == 0)
     }
 
-    @Test("a ticket that was read off the wire is of no use to another address, nor is one that was made up")
+    @Test(
+        "an admission token that was read off the wire is of no use to another address, nor is one that was made up"
+    )
     func replay() throws {
         let tree = try LocalTree(children: 4)
         let member = try tree.join()
@@ -138,7 +140,7 @@ private final class Stranger {
         #expect(tree.source.childCount == 1)
     }
 
-    @Test("the one byte that opens a way through a NAT is nothing malformed")
+    @Test("the one byte that opens a path through a NAT is nothing malformed")
     func punch() throws {
         let tree = try LocalTree(children: 4)
         let member = try tree.join()

@@ -50,7 +50,7 @@ import Testing
         try bench.run { bench.nextDeadline == bench.now + StreamEnding.grace }
         bench.skip(StreamEnding.grace)
         try bench.turn()
-        // The first path has said no goodbye: what its relay sends may have far to go.
+        // The first path has sent no BYE: what its relay sends may have far to go.
         #expect(!bench.isFinished)
         bench.skip(.seconds(1))
         try bench.run { bench.isFinished }

@@ -18,7 +18,7 @@ import Testing
 
     /// A designated receiver stays for its neighbours; without a group it has none.
     @Test(arguments: ["auto", "designated"])
-    func `the goodbye ends the source at once when all that was announced came`(repair: String) throws {
+    func `the BYE ends the source at once when all that was announced came`(repair: String) throws {
         let (bench, port) = try loopback([("repair", repair)])
         let hand = try Hand("127.0.0.1", port)
         for sequence in 0..<100 { hand.send(rtp(sequence)) }
@@ -83,7 +83,7 @@ import Testing
     func `a stream that was over before it was first read is received whole and ends`(scheme: String) throws {
         let (bench, port) = try loopback(scheme: scheme)
         let hand = try Hand("127.0.0.1", port)
-        // Nothing is known of the sender when its goodbye waits together with its packets.
+        // Nothing is known of the sender when its BYE waits together with its packets.
         for sequence in 0..<150 { hand.send(scheme == "rtp" ? rtp(sequence) : transportPacket(sequence)) }
         hand.tell(ControlDatagram(ssrc: 2, highest: 149, count: 150, isBye: true))
         // Without numbers only the grace shows that it is over.
@@ -119,7 +119,7 @@ import Testing
         try bench.run { bench.count(.requestsOut) > 0 }
     }
 
-    @Test func `packets still under way at the goodbye are waited for`() throws {
+    @Test func `packets still in flight at the BYE are waited for`() throws {
         let (bench, port) = try loopback()
         let hand = try Hand("127.0.0.1", port)
         for sequence in 0..<5 { hand.send(rtp(sequence)) }
@@ -140,7 +140,7 @@ import Testing
         #expect(bench.seen.count == 6 && bench.count(.received) == 7 && bench.count(.lost) == 0)
     }
 
-    @Test func `a goodbye from another address, or for another source, is ignored`() throws {
+    @Test func `a BYE from another address, or for another source, is ignored`() throws {
         let (bench, port) = try loopback()
         let hand = try Hand("127.0.0.1", port)
         let forger = try Hand("127.0.0.1", port, from: "127.0.0.2")
@@ -261,7 +261,7 @@ import Testing
         #expect(bench.isFinished)
     }
 
-    @Test func `silence is told once, and that it is over`() throws {
+    @Test func `silence is reported once, and that it is over`() throws {
         let (bench, port) = try loopback()
         let hand = try Hand("127.0.0.1", port)
         hand.send(rtp(0))
@@ -290,7 +290,7 @@ import Testing
         hand.tell(ControlDatagram(ssrc: 2, highest: 205, count: 206, isBye: true))
         try bench.turn()
         bench.skip(.seconds(10))
-        // One place becomes free, late: the goodbye is read, and its grace passes.
+        // One slot becomes free, late: the BYE is read, and its grace passes.
         for _ in 0..<3 {
             _ = bench.output.popFirst()
             try bench.turn()
@@ -303,7 +303,7 @@ import Testing
         #expect(bench.seen.count == 197 && bench.count(.received) == 200 && bench.count(.lost) == 6)
     }
 
-    @Test func `what waits when the pool is empty comes once there is room, with nothing new to wake us`()
+    @Test func `what waits when the pool is empty comes once there is space, with nothing new to wake us`()
         throws
     {
         let (bench, port) = try loopback(slotCount: 62)
@@ -333,7 +333,7 @@ import Testing
         #expect(bench.seen.count == 10 && bench.count(.lost) == 0)
     }
 
-    @Test func `bare transport stream is received too, and ends at the goodbye of its host`() throws {
+    @Test func `raw transport stream is received too, and ends at the BYE of its host`() throws {
         let (bench, port) = try loopback(scheme: "udp")
         let hand = try Hand("127.0.0.1", port)
         let stranger = try Hand("127.0.0.1", port)
@@ -352,7 +352,7 @@ import Testing
         try bench.run { bench.isFinished }
     }
 
-    @Test func `a bare stream whose packets cross datagrams comes in whole ones, also from the middle on`()
+    @Test func `a raw stream whose packets cross datagrams comes in whole ones, also from the middle on`()
         throws
     {
         let (bench, port) = try loopback(scheme: "udp")
@@ -393,7 +393,7 @@ import Testing
         _ = bench
     }
 
-    @Test func `who begins anew with lower numbers after a silence is a new source`() throws {
+    @Test func `who restarts with lower numbers after a silence is a new source`() throws {
         let (bench, port) = try loopback()
         let hand = try Hand("127.0.0.1", port)
         for sequence in 30_000..<30_010 { hand.send(rtp(sequence)) }

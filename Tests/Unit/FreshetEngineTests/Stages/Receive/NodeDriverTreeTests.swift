@@ -240,7 +240,7 @@ import Testing
         #expect(viewer.failure?.contains("the token is wrong") == true)
     }
 
-    @Test("a source that nobody knows of is gone as soon as it has said goodbye, and wakes up for that")
+    @Test("a source that nobody knows of is gone as soon as it has sent BYE, and wakes up for that")
     func endAlone() throws {
         let coordinator = LocalCoordinator()
         let source = try LocalMember(coordinator, .source, ssrc: 0x1234_5670, seed: 1)
@@ -286,8 +286,8 @@ import Testing
         for member in tree.members { #expect(member.count(.sourceChanges) == 2, "the first, and the other") }
     }
 
-    @Test("a source that begins anew as if it were the same stream is told of, since nobody gets it")
-    func sameSourceAnew() throws {
+    @Test("a source that restarts as if it were the same stream is reported, since nobody gets it")
+    func sameSourceRestarted() throws {
         let tree = try LocalTree()
         tree.run(.milliseconds(50))
         tree.source.epoch += 1

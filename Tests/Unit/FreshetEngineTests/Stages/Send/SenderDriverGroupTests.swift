@@ -5,7 +5,7 @@ import Testing
 @testable import FreshetEngine
 
 @Suite struct SenderDriverGroupTests {
-    @Test func `who asks the source of one of two groups alone is answered in that group`() throws {
+    @Test func `a NACK to the source of one of two groups alone is served in that group`() throws {
         let groups = try ["239.77.252.5", "239.77.252.6"].map {
             try #require(SocketAddress($0, port: freePort()))
         }

@@ -52,7 +52,9 @@ private final class Requester {
         return (port, try Requester(port: port), try Requester(port: port + 1))
     }
 
-    @Test func `many ports that ask for one destination cause what one does, and each has its echo`() throws {
+    @Test func `many ports that send NACKs for one destination cause what one does, and each has its echo`()
+        throws
+    {
         let (port, media, control) = try receiver()
         let bench = try StreamBench(UDPSendStage.self, [("to", "rist://127.0.0.1:\(port)?hello=0")])
         for number in 0..<60 { try bench.give(number) }

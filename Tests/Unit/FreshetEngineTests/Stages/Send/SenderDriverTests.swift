@@ -93,7 +93,7 @@ import Testing
         #expect(media.heard == (0..<5).map { transportPacket($0) })
     }
 
-    @Test func `at the end goodbye is said three times with the last number`() throws {
+    @Test func `at the end BYE is sent three times with the last number`() throws {
         let (media, control, port) = try ears()
         let bench = try StreamBench(UDPSendStage.self, [("to", "rtp://127.0.0.1:\(port)")])
         try give(0..<10, to: bench)
@@ -139,14 +139,14 @@ import Testing
         #expect(control.heard.isEmpty && media.heard == (0..<5).map { transportPacket($0) })
     }
 
-    @Test func `bare packets for an RTP destination are a mistake that is told`() throws {
+    @Test func `raw packets for an RTP destination are a mistake that is reported`() throws {
         let bench = try StreamBench(UDPSendStage.self, [("to", "rtp://127.0.0.1:\(freePort())")])
         try give(0..<1, isRTP: false, to: bench)
         let error = #expect(throws: StageError.self) { try bench.turn() }
         #expect(error?.kind == .usage && error?.message.contains("put packetize ! pace before it") == true)
     }
 
-    @Test func `a destination that nobody listens to is told once and stops nothing`() throws {
+    @Test func `a destination that nobody listens to is reported once and stops nothing`() throws {
         let (media, _, port) = try ears()
         let closed = freePort()
         let bench = try StreamBench(

@@ -20,7 +20,7 @@ final class StreamBench {
     private var poller: Poller
     let clock = VirtualClock()
     private var isHeld = false
-    /// False leaves what comes out where it is, as a stage behind that is stuck does.
+    /// False leaves what comes out where it is, as a downstream stage that is stuck does.
     var isDraining = true
     let pool: PacketPool
 

@@ -12,7 +12,7 @@ struct CoordinatorFilterTests {
         return ControlMessage.welcome(welcome).text
     }
 
-    @Test("An older revision is rejected, until etcd must have been set up anew")
+    @Test("An older revision is rejected, until etcd must have been set up again")
     func fence() {
         var filter = CoordinatorFilter()
         let watch = ControlVerdict.deliverAndWatch(
@@ -26,7 +26,7 @@ struct CoordinatorFilterTests {
         #expect(filter.read(welcome(revision: 0), now: .zero + .seconds(131)) == .deliver)
     }
 
-    @Test("Only a leave that names a place redirects")
+    @Test("Only a leave that names an endpoint redirects")
     func redirect() {
         var (filter, leave) = (CoordinatorFilter(), LeaveMessage(reason: "go"))
         #expect(filter.read(ControlMessage.leave(leave).text, now: .zero) == .deliver)
