@@ -46,7 +46,7 @@ enum Signalling {
         (message.multicast, message.origin, message.renditions) = (
             state.multicast, state.origin, state.renditions
         )
-        (message.stripeCount, message.hasParity) = (configuration.stripeCount, configuration.hasParity)
+        (message.stripeCount, message.hasFECStripe) = (configuration.stripeCount, configuration.hasParity)
         message.slotLimit = UInt32(tree.members[member].slots.limit)
         let affordable = Int64(tree.members.count) * 1_000 / Int64(configuration.reportsPerSecond)
         message.reportMilliseconds = UInt32(max(configuration.reportInterval.count / 1_000_000, affordable))

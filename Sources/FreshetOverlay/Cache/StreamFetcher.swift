@@ -348,7 +348,7 @@ package struct StreamFetcher {
         let grain = StreamFetcher.requestGrain
         let end = min(window.end / grain * grain, (isFollowing ? last ?? window.end : due) + 1)
         let missing = RangeSet(window.next..<max(window.next, end)).subtracting(window.held)
-        if !missing.isEmpty { return fetch(for: missing, due: due, now: now) }
+        if !missing.isEmpty { return fetch(missing, due: due, now: now) }
         // An open connection keeps the holder from ending before the rest of the backlog is fetched.
         if isComplete || end > due && !isFollowing { hangUp() }
     }
@@ -380,7 +380,7 @@ package struct StreamFetcher {
         send(request, to: holder, due: 0, now: now)
     }
 
-    private mutating func fetch(for missing: RangeSet<Int64>, due: Int64, now: Instant) {
+    private mutating func fetch(_ missing: RangeSet<Int64>, due: Int64, now: Instant) {
         table.forget(before: window.next)
         // An old list may lack a peer that would spare the source, and peers seem to fail in this member's own outage.
         // So the source is asked on a new list, or when the coordinator seems to be gone.

@@ -44,15 +44,15 @@ struct RepairQueue: Sendable {
     /// Adds `repair`; traps when full.
     mutating func push(_ repair: QueuedRepair) {
         precondition(!isFull)
-        var peerIndex = count
+        var index = count
         count += 1
-        while peerIndex > 0 {
-            let parent = (peerIndex - 1) / 2
+        while index > 0 {
+            let parent = (index - 1) / 2
             guard repair.precedes(heap[parent]) else { break }
-            heap[peerIndex] = heap[parent]
-            peerIndex = parent
+            heap[index] = heap[parent]
+            index = parent
         }
-        heap[peerIndex] = repair
+        heap[index] = repair
     }
 
     /// Takes the first out.
@@ -60,16 +60,16 @@ struct RepairQueue: Sendable {
         precondition(count > 0)
         count -= 1
         let last = heap[count]
-        var peerIndex = 0
+        var index = 0
         while true {
-            var child = 2 * peerIndex + 1
+            var child = 2 * index + 1
             if child >= count { break }
             if child + 1 < count, heap[child + 1].precedes(heap[child]) { child += 1 }
             guard heap[child].precedes(last) else { break }
-            heap[peerIndex] = heap[child]
-            peerIndex = child
+            heap[index] = heap[child]
+            index = child
         }
-        heap[peerIndex] = last
+        heap[index] = last
     }
 
     /// Forgets all.

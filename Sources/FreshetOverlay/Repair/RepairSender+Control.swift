@@ -350,8 +350,8 @@ extension RepairSender {
 
     private mutating func writeEchoes(into bytes: inout MutableRawSpan, _ index: Int, _ now: Instant) -> Int?
     {
-        let nackCount = peers[index].wantsEcho && peers[index].nextEcho <= now
-        guard peers[index].owed != nil || nackCount else { return nil }
+        let isEchoDue = peers[index].wantsEcho && peers[index].nextEcho <= now
+        guard peers[index].owed != nil || isEchoDue else { return nil }
         var writer = CompoundWriter(&bytes)
         writer.writeReceiverReport(ssrc: ssrc)
         writer.writeDescription(ssrc: ssrc, name: configuration.name)
@@ -363,7 +363,7 @@ extension RepairSender {
             writeHeartbeat(&writer)
             peers[index].owed = nil
         }
-        if nackCount {
+        if isEchoDue {
             writer.write(peers[index].echo.request(mediaSSRC: ssrc & ~1, now: now, random: &random))
             peers[index].nextEcho = now + peers[index].echo.interval
             settlePeers()

@@ -203,9 +203,9 @@ public struct TreeNode: ~Copyable {
         downstream.slots.limit = Int(welcome.slotLimit)
         nat.start(welcome, in: &state)
         reports.start(welcome, in: &state)
-        if welcome.stripeCount == stripeCount, welcome.hasParity == hasFECStripe { return }
+        if welcome.stripeCount == stripeCount, welcome.hasFECStripe == hasFECStripe { return }
         closeLinks()
-        state.resetStripes(count: welcome.stripeCount, hasFEC: welcome.hasParity)
+        state.resetStripes(count: welcome.stripeCount, hasFEC: welcome.hasFECStripe)
     }
 
     // MARK: Commands

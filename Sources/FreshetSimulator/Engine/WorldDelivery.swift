@@ -136,11 +136,11 @@ extension World where Node: ~Copyable {
     /// Looks at the next of those who are to be told. Ten thousand hosts are more than the caches hold: looked at one right
     /// after the other they are all fetched at once, while each for itself waits for all that it is told.
     private mutating func glance(from start: Int, _ members: MemberGroup) {
-        let attachmentIndices = start..<min(start + Self.glanceCount, recipients.count)
-        for place in attachmentIndices { glances &+= (nodes + node(place, members)).pointee.glance() ? 1 : 0 }
+        let batch = start..<min(start + Self.glanceCount, recipients.count)
+        for place in batch { glances &+= (nodes + node(place, members)).pointee.glance() ? 1 : 0 }
         let group = Int(net.attachments[Int(members.firstAttachment)].group)
         let log = UnsafePointer(passings + group)
-        for place in attachmentIndices {
+        for place in batch {
             let node = node(place, members)
             for index in members.passedCount[Int(recipients[place])]..<log.pointee.end {
                 if case .request(let request, _) = log.pointee.note(index).content {

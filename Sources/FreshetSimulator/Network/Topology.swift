@@ -132,7 +132,7 @@ struct Topology {
         let total = plan.count * copies
         var number = 0
         for copy in 0..<copies {
-            let attachmentIndices = segmentPlans.map { segmentPlan in
+            let segmentIndices = segmentPlans.map { segmentPlan in
                 Int32(
                     segmentIndex(of: segmentPlan, copy: copy % max(scenario.segments[segmentPlan].count, 1)))
             }
@@ -146,7 +146,7 @@ struct Topology {
                 stations.append(
                     Station(plan: Int32(index), role: plan.role, clock: clock(plan, zero, &random)))
             }
-            for segment in attachmentIndices {
+            for segment in segmentIndices {
                 attach(first..<stations.count, to: segment, plan, &random)
             }
         }

@@ -161,7 +161,7 @@ public struct WelcomeMessage: Equatable, Sendable {
     /// How many stripes the stream is split into, FEC not counted.
     public var stripeCount = 1
     /// An FEC stripe is after them.
-    public var hasParity = false
+    public var hasFECStripe = false
     /// Children (of one stripe each) that the member may take in all.
     public var slotLimit: UInt32 = 0
     /// How often it is to report, milliseconds.
@@ -199,7 +199,7 @@ public struct WelcomeMessage: Equatable, Sendable {
         member = try fields.member("member")
         epoch = try fields.integer("epoch", in: 0...UInt32.max)
         stripeCount = try fields.integer("stripes", in: 1...StripeSet.countLimit - 1)
-        hasParity = try fields.boolean("parity", default: false)
+        hasFECStripe = try fields.boolean("parity", default: false)
         slotLimit = try fields.integer("slots", in: 0...1_000_000)
         reportMilliseconds = try fields.integer("reportEvery", in: 100...600_000)
         keyPeriod = try fields.integer("era", in: 0...UInt32.max)
@@ -224,7 +224,7 @@ public struct WelcomeMessage: Equatable, Sendable {
         writer.member("member", member.number)
         writer.member("epoch", epoch)
         writer.member("stripes", stripeCount)
-        writer.member("parity", hasParity)
+        writer.member("parity", hasFECStripe)
         writer.member("slots", slotLimit)
         writer.member("reportEvery", reportMilliseconds)
         writer.member("era", keyPeriod)

@@ -50,7 +50,7 @@ import Testing
         welcome.member = MemberID(8)
         welcome.epoch = 0xABC0
         welcome.stripeCount = 4
-        welcome.hasParity = true
+        welcome.hasFECStripe = true
         welcome.slotLimit = 20
         welcome.keyPeriod = 5
         welcome.admissionKey = key
