@@ -11,7 +11,7 @@ public final class SampleMuxer {
     public struct Options: Sendable {
         /// The container, as `format=` names it ("ts" is MPEG-TS).
         public var formatName = "ts"
-        /// Which streams of a stream of samples, by FFmpeg's stream specifiers joined by ","; "" for all.
+        /// Which of the input's streams to keep, by FFmpeg's stream specifiers joined by ","; "" for all.
         public var streams = ""
         /// Bits per second of a constant-rate transport stream, null packets included, `Int32.max` at most; 0 for as many
         /// as the media take. Gaps of more than 20 seconds in the source's times are closed then, not filled.

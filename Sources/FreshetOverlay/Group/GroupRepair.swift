@@ -3,7 +3,7 @@ import FreshetWire
 
 /// The port of a group on which a retransmission travels.
 public enum RetransmissionPort: UInt8, Sendable {
-    /// The media port, as plain RTP. Plain players get it too, so it is only for requesters that listen nowhere else.
+    /// The media port, as ordinary RTP. Plain players get it too, so it is only for requesters that listen nowhere else.
     case media
     /// The control port, inside RTCP.
     case control

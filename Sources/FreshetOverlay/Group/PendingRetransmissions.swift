@@ -133,7 +133,7 @@ public struct PendingRetransmissions: ~Copyable {
         }
     }
 
-    /// The next retransmission to give, and where it is to go.
+    /// The next retransmission to send, and where it is to go.
     public mutating func next() -> (sequence: Int64, destination: Destination, port: RetransmissionPort)? {
         while let sequence = ready.popFirst() {
             let entry = entries[slot(sequence)]

@@ -94,7 +94,7 @@ public struct RepairPolicy: Sendable {
     /// The policy with the default goals.
     public init() {}
 
-    /// How many rounds fit into `slack`, 8 at most: a retransmission in the last must still be able to come.
+    /// How many rounds fit into `slack`, 8 at most: a retransmission in the last round must still be able to come.
     public func rounds(in slack: Nanoseconds, _ link: Link) -> Int {
         if slack < link.soonest { return 0 }
         return min(8, 1 + Int((slack - link.soonest).count / max(link.latest.count, 1)))

@@ -17,8 +17,7 @@ struct RoundHoldOff {
 
 /// What was retransmitted to whom: so that a request heard twice is served once.
 ///
-/// A fixed table, two slots to a key; an older retransmission is replaced, and the worst that follows is one repair too
-/// many.
+/// A fixed table, two slots to a key; an older entry is replaced, and the worst that follows is one repair too many.
 struct RetransmissionTable: Sendable {
     private struct Entry {
         var sequence: Int64
@@ -38,7 +37,7 @@ struct RetransmissionTable: Sendable {
         entries = Array(repeating: none, count: size)
     }
 
-    /// Where the retransmission for this key stands, or may be put.
+    /// Where the entry for this key stands, or may be put.
     private func slot(_ sequence: Int64, _ peer: UInt32) -> (index: Int, isFound: Bool) {
         let first = Int(truncatingIfNeeded: sequence &+ Int64(peer) &* 0x9E37_79B1) & mask
         let second = first ^ 1

@@ -6,8 +6,8 @@ package import FreshetWire
 /// libRIST, and FFmpeg with it, drops media until it has read an RTCP packet of the source with its name, and never learns
 /// what it dropped. It answers the first one before it has read it; so a few more follow the answer, ahead of the media.
 /// Receivers that never answer (one-way links, others than RIST's) are waited for no longer than their `hello=` says, and
-/// reported; groups are not waited for at all. A stream has one beginning: all wait for the slowest, who must not miss what
-/// has gone.
+/// are then reported; groups are not waited for at all. A stream has one beginning: all wait for the slowest, who must not
+/// miss what has gone.
 ///
 /// What a live source gave meanwhile leaves four times as fast as the stream runs, until it has caught up. A paced file
 /// has not begun: its schedule starts when the first packet is taken.

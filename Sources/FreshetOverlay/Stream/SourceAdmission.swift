@@ -213,7 +213,7 @@ struct SourceAdmission: ~Copyable {
         if configuration.tree != nil || isSameStream && !SourceAdmission.isOnly(id.path, of: paths) { return }
         failover.note(candidate, replaces: former, for: reason, now: candidate.lastArrival)
         if isSameStream, continuity != nil, !candidate.isConcurrent {
-            // A restart, or only a new address: the first packet shows.
+            // A restart, or only a new address: the first packet shows which.
             continuity?.hasNewSender = true
         } else {
             start = Start(id: id, arrival: first)

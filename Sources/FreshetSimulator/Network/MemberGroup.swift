@@ -3,9 +3,9 @@ import FreshetStages
 
 /// Members of a segment that are alike: what goes to all of them reaches all of them at once.
 ///
-/// A member that nothing has happened to since its last packet is *asleep*: it is given packets that came in order later,
-/// all together, before anything else happens to it. One that besides misses nothing and leaves retransmission to another
-/// is *inattentive*: it is later given what changes nothing for it, too.
+/// A member that nothing has happened to since its last packet is *asleep*: the packets that come in order are given to it
+/// later, all together, before anything else happens to it. One that besides misses nothing and leaves retransmission to
+/// another is *inattentive*: it is later given what changes nothing for it, too.
 ///
 /// A class of its own in the other sense as well: it is looked at for every datagram, and too large to be copied.
 final class MemberGroup {

@@ -1,7 +1,7 @@
 public import FreshetCore
 import FreshetWire
 
-/// Measures the stream it stands in and says so once per interval; passes everything untouched.
+/// Measures the stream that passes it, and says so once per interval; passes everything untouched.
 ///
 /// Rates count the media bytes, without the RTP header. Gaps are packets missing in the RTP sequence at this
 /// point, continuity errors what is missing in the transport stream, and clock jitter is how far the earliest

@@ -79,7 +79,7 @@ public struct AncestorPath: Sendable, Equatable {
     }
 }
 
-/// Where a node is in the network, as Vivaldi reports it (Dabek, Cox, Kaashoek, Morris, SIGCOMM 2004): the round trip
+/// Where a node is in the network, as Vivaldi estimates it (Dabek, Cox, Kaashoek, Morris, SIGCOMM 2004): the round trip
 /// between two nodes is about the distance of their points plus both heights. Integers, in microseconds.
 public struct NetworkCoordinate: Hashable, Sendable {
     /// Position on the plane, microseconds.

@@ -1,7 +1,7 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// Reports to a channel the failures that an output goes on through by itself, and mentions in notices.
+/// Informs a channel of the failures that an output survives by itself and reports only in notices.
 struct OutputMonitor {
     /// Drops are judged over this time.
     private static let interval = Nanoseconds.seconds(1)

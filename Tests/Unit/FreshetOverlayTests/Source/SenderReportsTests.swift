@@ -128,7 +128,7 @@ import Testing
             let told = try write(&reports, at: now, isEnding: true)
             #expect(told.isBye && told.heartbeat.flags == .isEnding)
             #expect(reports.hasByesLeft == left)
-            // Who stays to retransmit the end sends BYE more slowly then.
+            // A sender that stays to retransmit the last packets sends BYE more slowly then.
             now = now + (left ? SenderReports.byeInterval : SenderReports.lingeringInterval)
             #expect(reports.deadline == now)
         }
