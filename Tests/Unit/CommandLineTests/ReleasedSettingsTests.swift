@@ -105,15 +105,37 @@ struct ReleasedSettingsTests {
         try await service.stop(within: 60)
     }
 
+    @Test(
+        "Saved protection closes its channel, and a token with an earliest time opens what the sidecars list",
+        arguments: try ReleasedFiles.versions(since: "0.5.0"))
+    func rewind(version: String) async throws {
+        let files = try ReleasedFiles(version)
+        try files.replace(":5004", with: ":\(Place.local().port)", in: "rewind.json5")
+        let service = try await serve("rewind.json5", in: files)
+        let spans = try files.text("expected/spans.json")
+        try #require(spans.contains("2200-01-01"))
+        let request = ["-s", "-H", "Authorization: Bearer test-token", url("/api/channels/show/spans")]
+        try await waitForOutput(of: try Running("curl", request), within: 60) { $0.hasPrefix(spans) }
+        let clip = url("/show/clip.mp4?from=2199-12-31T23:30:00Z&to=2200-01-01T00:30:00Z&token=")
+        for (token, status) in [
+            ("", "401"), (try files.text("tokens/viewer"), "403"), (try files.text("tokens/since"), "200"),
+        ] {
+            let options = ["-s", "-o", files.path("clip.mp4"), "-w", "%{http_code}"]
+            #expect(try await run("curl", options + [clip + token], within: 60).output == status)
+        }
+        try await service.stop(within: 60)
+    }
+
+    private func url(_ path: String) -> String { "http://127.0.0.1:\(port)\(path)" }
+
     private func serve(_ name: String, in files: ReleasedFiles) async throws -> Running {
         try files.replace(":8080", with: ":\(port)", in: name)
         return try await files.start(["serve", name], until: "serving at")
     }
 
     private func get(_ path: String) async throws -> String {
-        let url = "http://127.0.0.1:\(port)\(path)"
         let outcome = try await run(
-            "curl", ["-fsS", "-H", "Authorization: Bearer test-token", url], within: 60)
+            "curl", ["-fsS", "-H", "Authorization: Bearer test-token", url(path)], within: 60)
         try #require(outcome.status == 0, "\(outcome)")
         return outcome.output
     }
