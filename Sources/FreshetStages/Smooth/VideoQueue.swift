@@ -7,7 +7,8 @@ import FreshetWire
 /// needs no packet of its own. In the packets that it gives, the continuity counter is the `step` from the last one.
 struct VideoQueue: ~Copyable {
     /// The payload of a PES packet or of a part of one, or else one TS packet that stays as it is.
-    private struct Unit {
+    // Not private: Swift 6.3 then crashes in a debug build that compiles file by file.
+    struct Unit {
         var pid: UInt16
         var counterStep: UInt8 = 1
         /// `nil` for a TS packet.
