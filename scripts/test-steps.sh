@@ -7,7 +7,7 @@ source scripts/test-build.sh
 # shellcheck disable=SC2034 # scripts/test reads it.
 declare -A builds_of=(
     [unit]=build [repository]=build [reference]=build [clip]=build [host]=system-build [races]=races-build
-    [example-core]=system-build
+    [example-core]=system-build [resolution]=release-build
     [allocations]=release-build [package]=release-build [releases]=release-build [bench]=release-build
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
@@ -111,6 +111,7 @@ step-ffmpeg() {
 }
 
 step-api() { Tests/System/Scripts/api; }
+step-resolution() { scripts/ordinary-host Tests/System/Resolution/sweep.py "$release_program" 1 200; }
 step-web() {
     DENO_NO_UPDATE_CHECK=1 DENO_DIR=$PWD/.build/deno .build/tools/bin/deno test --no-check --no-config Tests/System/Web
 }
