@@ -139,7 +139,7 @@ let package = Package(
             swiftSettings: common, plugins: ["EmbedFiles"]),
         .target(
             name: "FreshetPipelines",
-            path: "Pipelines",
+            path: "Pipelines", exclude: ["README.md", "examples"],
             swiftSettings: common, plugins: ["EmbedFiles"]),
         .target(
             name: "FreshetProgram",

@@ -9,10 +9,13 @@ internal import FreshetNet
 /// { to: { scheme: ["@rtp", "udp"] } }          // also { form: "url" | "address" | "multicast" } and { not: TEST }
 /// { anyOf: [CONDITION, …] }  { not: CONDITION }
 /// "name"  ["name", CONDITION]                  // short for { name: "given" }; all of an array
+/// "@to-tree"                                   // a condition of Pipelines/conditions.json5
 /// ```
 struct ConditionReader {
     private let parameters: [String: StageParameter]
     private var scope = PartScope()
+    /// A named condition serves all pipelines, so a parameter that this one lacks counts as empty there.
+    private var isInNamedCondition = false
 
     init(parameters: [StageParameter]) {
         self.parameters = Dictionary(parameters.map { ($0.name, $0) }) { first, _ in first }
@@ -38,6 +41,10 @@ struct ConditionReader {
     /// The condition that `value` is.
     func condition(_ value: JSON5Value) throws(PipelineError) -> PipelineCondition {
         switch value.content {
+        case .string(let name) where name.first == "@" && parameters[name] == nil:
+            var reader = self
+            reader.isInNamedCondition = true
+            return try reader.condition(try PartLibrary.condition(name, at: value.location))
         case .string(let name): return try given(name, at: value.location)
         case .array(let items): return PipelineCondition.all(try items.map(condition)).simplified
         case .object(let members): return PipelineCondition.all(try members.map(condition(of:))).simplified
@@ -60,7 +67,7 @@ struct ConditionReader {
         case "absent": return PipelineCondition.not(try given(member.name, at: member.location)).simplified
         default: break
         }
-        if case .fixed(let text) = scope[member.name] {
+        if let text = constant(member.name) {
             var budget = WorkBudget()
             let test = try test(member.value, of: StageParameter(member.name, .text, default: nil, ""))
             return .constant(
@@ -72,8 +79,16 @@ struct ConditionReader {
 
     private func given(_ name: String, at location: SourceLocation) throws(PipelineError) -> PipelineCondition
     {
-        if case .fixed(let text) = scope[name] { return .constant(!text.isEmpty && text != "false") }
+        if let text = constant(name) { return .constant(!text.isEmpty && text != "false") }
         return .given(try parameter(name, at: location).name)
+    }
+
+    /// The text that `name` always has here; `nil` when it is a parameter.
+    private func constant(_ name: String) -> String? {
+        switch scope[name] {
+        case .fixed(let text): text
+        case .parameter(let name): isInNamedCondition && parameters[name] == nil ? "" : nil
+        }
     }
 
     /// The schemes in `value`, with the members of each set that it names.

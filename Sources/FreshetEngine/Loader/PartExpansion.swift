@@ -17,7 +17,8 @@ struct PartScope: Sendable {
 /// Replaces each `include` among a pipeline file's stages by the stages of its part, and gathers the parts' options.
 ///
 /// ```json5
-/// { include: "sources/media", with: { input: "$source", loop: true }, without: ["format"] }
+/// { include: "stages/demux", with: { input: "$source", loop: true }, without: ["format"] }
+/// { options: "output/sender", part: "outputs", stages: […] }   // a part that stands where it is used
 /// ```
 struct PartExpansion {
     /// An entry of `parameters`, in the pipeline file or in a part.
@@ -79,9 +80,13 @@ struct PartExpansion {
         case .object(var members):
             // Beside `stage`, these words are the stage's parameters.
             let isStage = value["stage"] != nil
-            if !isStage, let name = value["include"] { return try included(name, by: value, in: scope) }
+            if !isStage, value["include"] != nil || value["options"] != nil {
+                return try included(by: value, in: scope)
+            }
             for (index, member) in members.enumerated() {
-                if member.name == "branches" || !isStage && ["stages", "outputs"].contains(member.name) {
+                if ["branches", "else"].contains(member.name)
+                    || !isStage && ["stages", "outputs"].contains(member.name)
+                {
                     members[index].value = try expanded(member.value, in: scope)
                 } else if member.name == "from", value["choose"] != nil, var choices = member.value.members {
                     for choice in choices.indices {
@@ -95,23 +100,29 @@ struct PartExpansion {
         }
     }
 
-    /// `entry` as `{ when, each, stages: { marker, stages } }`: its condition is outside the part's scope.
-    private mutating func included(_ name: JSON5Value, by entry: JSON5Value, in outer: PartScope)
-        throws(PipelineError) -> JSON5Value
-    {
-        let members = entry.members ?? []
-        if let stray = members.first(where: {
-            !["include", "with", "without", "when", "each"].contains($0.name)
-        }) {
+    /// The part that `entry` names, or that it is.
+    private static func part(of entry: JSON5Value) throws(PipelineError) -> JSON5Value {
+        let name = entry["include"]
+        let keyword = name == nil ? "options" : "include"
+        let allowed = (name == nil ? ["part", "stages"] : []) + ["with", "without", "when", "else"]
+        if let stray = entry.members?.first(where: { !(allowed + [keyword, "each"]).contains($0.name) }) {
             throw .usage(
-                "only with, without, when and each stand beside include, not '\(stray.name)'",
+                "only \(allowed.joined(separator: ", ")) and each stand beside \(keyword), not '\(stray.name)'",
                 at: stray.location)
         }
+        guard let name else { return try OptionSetMerge.merged(entry) }
+        return try PartLibrary.part(try name.text("include"), at: name.location)
+    }
+
+    /// `entry` as `{ when, else, each, stages: { marker, stages } }`: only the stages are in the part's scope.
+    private mutating func included(by entry: JSON5Value, in outer: PartScope) throws(PipelineError)
+        -> JSON5Value
+    {
+        let part = try PartExpansion.part(of: entry)
         guard scopes.count < PartExpansion.inclusionLimit else {
             throw .usage(
                 "the pipeline includes more than \(PartExpansion.inclusionLimit) parts, which is the limit")
         }
-        let part = try PartLibrary.part(try name.text("include"), at: name.location)
         let (scope, index) = (try PartExpansion.scope(of: entry, in: outer), scopes.count)
         scopes.append(scope)
         optionalNames.append(try part["optional"]?.texts("optional") ?? [])
@@ -124,7 +135,10 @@ struct PartExpansion {
         var stages = member("stages", .array([]))
         if let own = part["stages"] { stages.value = try expanded(own, in: scope) }
         let body = member("stages", .object([member(PartExpansion.marker, .number("\(index)")), stages]))
-        let kept = members.filter { $0.name == "when" || $0.name == "each" }
+        var kept = (entry.members ?? []).filter { ["when", "else", "each"].contains($0.name) }
+        if let index = kept.firstIndex(where: { $0.name == "else" }) {
+            kept[index].value = try expanded(kept[index].value, in: outer)
+        }
         return JSON5Value(content: .object(kept + [body]), location: entry.location)
     }
 

@@ -1,11 +1,11 @@
 public import FreshetCore
 
-/// A checked pipeline: every stage exists, its parameters can be read, and each plug fits. Nothing is opened
+/// A checked pipeline: every stage exists, its parameters can be read, and the ports match. Nothing is opened
 /// yet.
 public struct Pipeline: Sendable {
     /// The pipeline's name.
     public let name: String
-    /// The stages of the main line, in order.
+    /// The stages of the main chain, in order.
     public let stages: [PlannedStage]
 
     /// Checks `description` with the `given` parameter values against `registry`.
@@ -27,7 +27,7 @@ public struct Pipeline: Sendable {
         let nodes = try parameters.resolvedStages()
         if nodes.isEmpty { throw .usage("\(description.name) has no stages with these parameters") }
         name = description.name
-        stages = try planner.line(nodes, fed: nil)
+        stages = try planner.chain(nodes, fed: nil)
         try ProtectionCheck.check(stages, allowsPlain: parameters.isGiven("plain"))
     }
 
@@ -36,7 +36,7 @@ public struct Pipeline: Sendable {
         throws(PipelineError)
     {
         self.name = name
-        stages = try PipelinePlanner(registry: registry, flags: []).line(nodes, fed: nil)
+        stages = try PipelinePlanner(registry: registry, flags: []).chain(nodes, fed: nil)
         try ProtectionCheck.check(stages, allowsPlain: allowsPlain)
     }
 

@@ -87,7 +87,7 @@ public struct StageNode: Sendable {
     var filterText: String?
     /// It is a stage of `--filter`.
     var isInFilter = false
-    /// Further arguments for when this stage is the last of its line.
+    /// Further arguments for when this stage is the last of its chain.
     var argumentsAtEnd: [StageArgumentText] = []
 
     /// A stage; see the properties.
@@ -133,14 +133,21 @@ public struct StageArgumentText: Sendable {
     var isBoolean = false
 }
 
-/// `{ when: …, each: "name", stages: … }`.
+/// `{ when: …, each: "name", stages: …, else: … }`.
 struct StageGroup: Sendable {
     var condition: PipelineCondition?
     /// The list parameter for each of whose values the stages are repeated.
     var each: String?
     var stages: [StageNode]
+    /// The stages for when the condition does not hold.
+    var otherwise: [StageNode] = []
     /// The part that the stages are of.
     var part: IncludedPart?
+
+    /// `nodes` as one group, which is the node's own if there is only one.
+    static func enclosing(_ nodes: [StageNode]) -> StageGroup {
+        (nodes.count == 1 ? nodes[0].group : nil) ?? StageGroup(stages: nodes)
+    }
 }
 
 /// One inclusion of a part.

@@ -14,8 +14,7 @@ internal import FreshetCore
 ///   stages: [
 ///     { stage: "multicast-receive", url: "$source" },
 ///     "reorder latency=$latency ! depacketize",
-///     { when: { out: "given" }, stage: "record", output: "$out", segment: "$segment" },
-///     { when: { out: "absent" }, stages: "stdout" },
+///     { when: { out: "given" }, stage: "record", output: "$out", segment: "$segment", else: "stdout" },
 ///   ],
 /// }
 /// ```
@@ -27,7 +26,7 @@ public enum PipelineFile {
         _ text: String, name: String, file: String
     ) throws(PipelineError) -> PipelineDescription {
         try PipelineLimits.checkLength(of: text, file: file)
-        return try read(try JSON5Parser.value(of: text, file: file), name: name)
+        return try read(try OptionSetMerge.merged(try JSON5Parser.value(of: text, file: file)), name: name)
     }
 
     /// The built-in `part` as a pipeline called `name`.
@@ -60,7 +59,7 @@ public enum PipelineFile {
             default:
                 throw .usage(
                     "'\(member.name)' is not part of a pipeline; "
-                        + "it has summary, examples, groups, parameters, oneOf and stages",
+                        + "it has summary, examples, groups, options, parameters, oneOf and stages",
                     at: member.location)
             }
         }

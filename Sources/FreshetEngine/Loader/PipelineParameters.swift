@@ -26,10 +26,10 @@ public struct PipelineParameters {
     /// stages are left out. Throws when a parameter's rule is broken.
     public func resolvedStages() throws(PipelineError) -> [StageNode] {
         var resolver = StageResolver(values: values, given: values)
-        let line = try resolver.line(pipeline.stages)
+        let chain = try resolver.chain(pipeline.stages)
         // A refusal among the stages is about a wrong value, which may be why a rule is broken: it goes first.
         try pipeline.checkRules(of: values, used: resolver.usedParts, &resolver.budget)
-        return line
+        return chain
     }
 }
 
@@ -44,35 +44,35 @@ private struct StageResolver {
     /// The inclusions whose stages were reached.
     var usedParts: Set<Int> = []
 
-    /// A whole line: the pipeline, or a branch.
-    mutating func line(_ nodes: [StageNode]) throws(PipelineError) -> [StageNode] {
-        var line: [StageNode] = []
-        try append(nodes, to: &line)
-        if var last = line.popLast() {
+    /// A whole chain: the pipeline, or a branch.
+    mutating func chain(_ nodes: [StageNode]) throws(PipelineError) -> [StageNode] {
+        var chain: [StageNode] = []
+        try append(nodes, to: &chain)
+        if var last = chain.popLast() {
             let replaced = last.argumentsAtEnd.map(\.name)
             last.arguments = last.arguments.filter { !replaced.contains($0.name) } + last.argumentsAtEnd
             last.argumentsAtEnd = []
-            line.append(last)
+            chain.append(last)
         }
-        return line
+        return chain
     }
 
-    private mutating func append(_ nodes: [StageNode], to line: inout [StageNode]) throws(PipelineError) {
+    private mutating func append(_ nodes: [StageNode], to chain: inout [StageNode]) throws(PipelineError) {
         for node in nodes {
             try budget.spend(node.name.utf8.count)
             if let refusal = node.refusal { throw .usage(try replace(refusal, at: node.location)) }
             if let choice = node.choice {
-                try append(try take(choice, at: node.location), to: &line)
+                try append(try take(choice, at: node.location), to: &chain)
             } else if let filter = node.filterText {
                 for text in try texts(filter, at: node.location) where !text.isEmpty {
-                    line += try StageFilter.nodes(of: text, at: node.location, &budget)
+                    chain += try StageFilter.nodes(of: text, at: node.location, &budget)
                 }
             } else if let group = node.group {
-                try forEachUse(of: group) { resolver throws(PipelineError) in
-                    try resolver.append(group.stages, to: &line)
+                try forEachUse(of: group) { resolver, nodes throws(PipelineError) in
+                    try resolver.append(nodes, to: &chain)
                 }
             } else {
-                line += try stages(node)
+                chain += try stages(node)
             }
         }
     }
@@ -85,10 +85,8 @@ private struct StageResolver {
         copy.branches = []
         for branch in node.branches {
             // A branch that is one group becomes one branch for each use.
-            let whole = StageGroup(stages: branch)
-            let group = branch.count == 1 ? branch[0].group ?? whole : whole
-            try forEachUse(of: group) { resolver throws(PipelineError) in
-                let stages = try resolver.line(group.stages)
+            try forEachUse(of: .enclosing(branch)) { resolver, nodes throws(PipelineError) in
+                let stages = try resolver.chain(nodes)
                 if !stages.isEmpty { copy.branches.append(stages) }
             }
         }
@@ -98,24 +96,28 @@ private struct StageResolver {
     }
 
     /// Calls `body` once if the group's condition holds, or once for each value of its list. Meanwhile a list has only
-    /// the values that pass the condition.
+    /// the values that pass the condition. If the condition does not hold, `body` gets the stages of `else`.
     private mutating func forEachUse(
-        of group: StageGroup, _ body: (inout StageResolver) throws(PipelineError) -> Void
+        of group: StageGroup, _ body: (inout StageResolver, [StageNode]) throws(PipelineError) -> Void
     ) throws(PipelineError) {
-        if let part = group.part { return try enter(part, body) }
+        if let part = group.part {
+            return try enter(part) { resolver throws(PipelineError) in try body(&resolver, group.stages) }
+        }
         var whole: [String: [ParameterValues.Value]] = [:]
         defer { for (name, list) in whole { values[name] = list } }
         if let condition = group.condition {
-            guard try values.satisfy(condition, &budget) else { return }
+            guard try values.satisfy(condition, &budget) else {
+                return try forEachUse(of: .enclosing(group.otherwise), body)
+            }
             try narrow(to: condition, saving: &whole)
         }
-        guard let name = group.each else { return try body(&self) }
+        guard let name = group.each else { return try body(&self, group.stages) }
         let list = values[name] ?? []
         if whole[name] == nil { whole[name] = list }
         for value in list {
             try budget.spend(1)
             values[name] = [value]
-            try body(&self)
+            try body(&self, group.stages)
         }
     }
 

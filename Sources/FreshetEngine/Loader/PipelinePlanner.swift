@@ -1,14 +1,14 @@
 internal import FreshetCore
 internal import FreshetNet
 
-/// Checks stages against a registry, and plugs against each other.
+/// Checks stages against a registry, and their ports against each other.
 struct PipelinePlanner {
     let registry: StageRegistry
     /// Flags that are set on every stage that has them.
     let flags: [String]
 
-    /// Checks one line; `fed` is what flows into its first stage, `nil` when that must be a source.
-    func line(_ nodes: [StageNode], fed: PortKinds?) throws(PipelineError) -> [PlannedStage] {
+    /// Checks one chain; `fed` is what flows into its first stage, `nil` when that must be a source.
+    func chain(_ nodes: [StageNode], fed: PortKinds?) throws(PipelineError) -> [PlannedStage] {
         var planned: [PlannedStage] = []
         var flowing = fed
         for (index, node) in nodes.enumerated() {
@@ -72,7 +72,7 @@ struct PipelinePlanner {
             guard !node.branches.isEmpty else {
                 throw .usage("tee needs branches: tee [ … ] [ … ]", at: node.location)
             }
-            for branch in node.branches { branches.append(try line(branch, fed: input)) }
+            for branch in node.branches { branches.append(try chain(branch, fed: input)) }
         } else if !node.branches.isEmpty {
             throw .usage("only tee has branches, not \(node.name)", at: node.location)
         }
@@ -124,7 +124,7 @@ struct PipelinePlanner {
         return narrowed
     }
 
-    /// Reads a stage's parameters; an error names the place of the one that is wrong.
+    /// Reads a stage's parameters; an error names the position of the one that is wrong.
     private func arguments(
         _ written: [StageArgumentText], _ node: StageNode, _ descriptor: StageDescriptor
     ) throws(PipelineError) -> StageArguments {

@@ -37,11 +37,11 @@ public struct PipelineText {
     public static func stages(_ text: String, at origin: SourceLocation) throws(PipelineError) -> [StageNode]
     {
         var parser = try PipelineText(text, at: origin)
-        let line = try parser.line()
+        let chain = try parser.chain()
         if parser.next < parser.tokens.count {
             throw .usage("']' without '['", at: parser.tokens[parser.next].location)
         }
-        return line
+        return chain
     }
 
     // MARK: Words
@@ -92,7 +92,7 @@ public struct PipelineText {
     private var current: Token? { next < tokens.count ? tokens[next] : nil }
     private var end: SourceLocation { location }
 
-    private mutating func line() throws(PipelineError) -> [StageNode] {
+    private mutating func chain() throws(PipelineError) -> [StageNode] {
         depth += 1
         defer { depth -= 1 }
         if depth > 16 { throw .usage("branches are nested more than 16 deep", at: current?.location ?? end) }
@@ -129,7 +129,7 @@ public struct PipelineText {
     }
 
     private mutating func branch(opened: SourceLocation) throws(PipelineError) -> [StageNode] {
-        let stages = try line()
+        let stages = try chain()
         guard let close = current, close.isSign("]") else { throw .usage("this '[' has no ']'", at: opened) }
         next += 1
         return stages

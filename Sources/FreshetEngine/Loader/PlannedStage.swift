@@ -15,7 +15,7 @@ public struct PlannedStage: Sendable {
     public let input: PortKinds
     /// The kinds that flow out of it; `.none` for a sink.
     public let output: PortKinds
-    /// The lines behind a `tee`.
+    /// The branches of a `tee`.
     public internal(set) var branches: [[PlannedStage]]
     /// It is a stage of `--filter`.
     package internal(set) var isInFilter = false
@@ -58,7 +58,7 @@ public struct PlannedStage: Sendable {
         kind.descriptor.parameter(name)?.kind == .text ? arguments.text(name) : ""
     }
 
-    /// `error`, which it has thrown, as the user is told it.
+    /// `error`, which it has thrown, as it is reported to the user.
     func explained(_ error: StageError) -> StageError {
         isInFilter ? StageFilter.naming(name, in: error) : error
     }

@@ -1,6 +1,6 @@
 public import FreshetCore
 
-/// A place in a pipeline's text.
+/// A position in a pipeline's text.
 public typealias SourceLocation = TextLocation
 
 extension JSON5Value {

@@ -1,7 +1,7 @@
 internal import FreshetCore
 
 /// Reads the `stages` of a pipeline file. An entry is text, an array of entries, or one of these objects, each of
-/// which may have `when: CONDITION`:
+/// which may have `when: CONDITION`, and with that `else: ENTRY`:
 ///
 /// ```json5
 /// { stage: "tree-send", name: "$name", atEnd: { pass: false } }
@@ -36,10 +36,14 @@ struct StageFileReader {
     private func conditional(
         _ members: [JSON5Member], at location: SourceLocation
     ) throws(PipelineError) -> StageNode {
-        // Beside `stage`, only an object is a condition: a stage may have a parameter called `when`.
+        // A stage may have a parameter called `when`, so beside `stage` a condition is an object or a named one.
         let isStage = members.contains { $0.name == "stage" }
-        let when = members.first { $0.name == "when" && (!isStage || $0.value.members != nil) }
-        let rest = members.filter { $0.name != when?.name }
+        let when = members.first {
+            $0.name == "when" && (!isStage || $0.value.members != nil || $0.value.scalarText?.first == "@")
+        }
+        let otherwise = members.first { $0.name == "else" && (!isStage || when != nil) }
+        if let otherwise, when == nil { throw .usage("else needs a when beside it", at: otherwise.location) }
+        let rest = members.filter { $0.name != when?.name && $0.name != otherwise?.name }
         var group = StageGroup(stages: [])
         if let marker = rest.first, marker.name == PartExpansion.marker, rest.count == 2,
             let index = marker.value.scalarText.flatMap({ Int($0) }), parts.indices.contains(index)
@@ -51,7 +55,8 @@ struct StageFileReader {
             for member in rest where member.name != "stages" {
                 guard member.name == "each" else {
                     throw .usage(
-                        "only when and each stand beside stages, not '\(member.name)'", at: member.location)
+                        "only when, else and each stand beside stages, not '\(member.name)'",
+                        at: member.location)
                 }
                 group.each = try conditions.parameter(try member.value.text("each"), at: member.location).name
             }
@@ -60,6 +65,7 @@ struct StageFileReader {
             if when == nil { return node }
             group.stages = [node]
         }
+        if let otherwise { group.otherwise = try stages(otherwise.value) }
         if let when { group.condition = try conditions.condition(when.value) }
         var node = StageNode(name: "when", location: location)
         node.group = group

@@ -14,7 +14,7 @@ enum ChannelForm: String, CaseIterable {
         uniqueKeysWithValues: allCases.map { ($0, read("channel/\($0)")) })
 
     /// The part that records.
-    static let recording = read("outputs/record", isIncluded: true)
+    static let recording = read("stages/record", isIncluded: true)
     /// The options of a recording, without its `output`.
     static let recordingNames = recording.parameters.map(\.name).filter { $0 != "output" }
 

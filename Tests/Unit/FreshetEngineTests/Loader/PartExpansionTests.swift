@@ -56,12 +56,12 @@ import Testing
 
     @Test(arguments: [
         (
-            "{ include: 'sources/medai' }",
-            "own.json5:1:22: there is no part 'sources/medai'; did you mean sources/media?"
+            "{ include: 'stages/demxu' }",
+            "own.json5:1:22: there is no part 'stages/demxu'; did you mean stages/demux?"
         ),
         (
             "{ include: 'sources/any', wiht: {} }",
-            "only with, without, when and each stand beside include, not 'wiht'"
+            "only with, without, when, else and each stand beside include, not 'wiht'"
         ),
         ("{ include: 'sources/any', with: [] }", "with must be an object"),
         ("{ when: { a: { scheme: '@tcp' } }, stages: 'stdout' }", "a set of schemes is @rtp, "),
