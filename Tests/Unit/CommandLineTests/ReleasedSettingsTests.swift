@@ -113,10 +113,10 @@ struct ReleasedSettingsTests {
         try files.replace(":5004", with: ":\(Place.local().port)", in: "rewind.json5")
         let service = try await serve("rewind.json5", in: files)
         let spans = try files.text("expected/spans.json")
-        try #require(spans.contains("2200-01-01"))
+        try #require(spans.contains("2150-01-01"))
         let request = ["-s", "-H", "Authorization: Bearer test-token", url("/api/channels/show/spans")]
         try await waitForOutput(of: try Running("curl", request), within: 60) { $0.hasPrefix(spans) }
-        let clip = url("/show/clip.mp4?from=2199-12-31T23:30:00Z&to=2200-01-01T00:30:00Z&token=")
+        let clip = url("/show/clip.mp4?from=2149-12-31T23:30:00Z&to=2150-01-01T00:30:00Z&token=")
         for (token, status) in [
             ("", "401"), (try files.text("tokens/viewer"), "403"), (try files.text("tokens/since"), "200"),
         ] {
