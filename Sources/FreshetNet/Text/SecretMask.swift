@@ -12,6 +12,8 @@ struct SecretMask {
         "authorization", "psk", "jwt", "hmac", "cookie", "cookies", "headers", "streamid", "_params",
         "rtmp_conn",
     ]
+    /// A flag, although its name ends like that of a secret.
+    private static let flagName = "require-token"
     /// These are secret in a URL's query only.
     private static let secretQueryNames: Set = [
         "pass", "pwd", "pw", "sig", "hdnts", "hdnea", "session", "source",
@@ -38,7 +40,9 @@ struct SecretMask {
 
     mutating func learn(arguments: [String]) {
         for (previous, argument) in zip([""] + arguments, arguments) {
-            if previous.hasPrefix("--"), previous.hasSuffix("token") || previous.hasSuffix("password") {
+            if previous.hasPrefix("--"), previous != "--" + SecretMask.flagName,
+                previous.hasSuffix("token") || previous.hasSuffix("password")
+            {
                 learn(secret: argument)
             }
             if previous == "--header" || argument.hasPrefix("--header=") {
@@ -140,6 +144,7 @@ struct SecretMask {
             if name == "header" || name == "--header" || followsBar && scheme != nil {
                 return value(from: start, isInQuery: false, isWholeWord: true)
             }
+            if name.trimmingPrefix("--") == SecretMask.flagName { return nil }
             let isInQuery = place.lowerBound > 0 && bytes[place.lowerBound - 1].isOne(of: "?&;")
             let isGroupSource = name == "source" && SecretMask.groupSchemes.contains(scheme ?? "")
             let isSecret =
