@@ -18,7 +18,7 @@ struct PipelinePlanner {
                 ? try plan(
                     inFilter: node, after: planned, fed: flowing,
                     isLast: isLast || !nodes[index + 1].isInFilter)
-                : try plan(node, after: planned, fed: flowing)
+                : try plan(isLast ? asSink(node) : node, after: planned, fed: flowing)
             if isLast && !stage.output.isEmpty {
                 throw .usage(
                     "\(node.name) gives \(stage.output) to nobody; "
@@ -33,6 +33,17 @@ struct PipelinePlanner {
             planned.append(stage)
         }
         return planned
+    }
+
+    /// `node` as the last stage of a chain. An output that passes its packets on by default does not do so there.
+    private func asSink(_ node: StageNode) -> StageNode {
+        guard let descriptor = registry[node.name]?.descriptor, descriptor.role.isOutput,
+            descriptor.parameter("pass")?.defaultText == "true", !descriptor.gives.isEmpty,
+            !node.arguments.contains(where: { $0.name == "pass" })
+        else { return node }
+        var sink = node
+        sink.set("pass", to: "false")
+        return sink
     }
 
     private func plan(inFilter node: StageNode, after earlier: [PlannedStage], fed: PortKinds?, isLast: Bool)
