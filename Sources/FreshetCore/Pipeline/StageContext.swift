@@ -97,6 +97,10 @@ public struct StageContext: ~Copyable {
     /// Set in `finish` by a stage that has given everything but still serves peers. The later stages finish, and the
     /// stage's `finish` is called until it returns true.
     package var isLingering = false
+    /// Set by a stage that takes no more input. The source then ends as if its stream had, and nothing is cut short.
+    package var isInputComplete = false
+    /// Set by the engine in a pipeline with a stage that can take over the receiver's input.
+    package var handover: InputHandover?
     private var changedArguments: StageArguments?
 
     /// A context at `now` that takes packets from `pool`.

@@ -58,6 +58,8 @@ package struct StageTraits: OptionSet, Sendable {
     package static let needsSignatures = StageTraits(rawValue: 1 << 25)
     /// It writes a channel's own recording for viewers who rewind.
     package static let recordsForRewind = StageTraits(rawValue: 1 << 26)
+    /// It reads the input of an earlier receiver that cannot: see ``InputHandover``.
+    package static let takesOverInput = StageTraits(rawValue: 1 << 27)
 }
 
 /// The rules of a built-in stage that depend on its arguments.

@@ -121,7 +121,9 @@ struct ParameterValues {
             return false
         case .not(let part): return try !satisfy(part, &budget)
         case .given(let name): return givenNames.contains(name)
-        case .value(let name, .form(.program)) where values[name]?.count != 1: return false
+        case .value(let name, .form(let form))
+        where [.program, .receivable].contains(form) && values[name]?.count != 1:
+            return false
         case .value(let name, let test):
             for value in values[name, default: []] where try test.passes(value, &budget) { return true }
             return false

@@ -6,7 +6,8 @@ enum PartLibrary {
     private static let parts: [String: JSON5Value] = {
         var parts = definitions(in: EmbeddedPipelines.parts)
         for (command, text) in EmbeddedPipelines.all {
-            for entry in parsed(text)["stages"]?.items ?? [] {
+            let entries = parsed(text)["stages"]?.items ?? []
+            for entry in entries + entries.compactMap({ $0["else"] }) {
                 if let name = entry["part"]?.scalarText { parts["\(command)/\(name)"] = entry }
             }
         }

@@ -75,6 +75,8 @@ indirect enum ValueTest: Sendable {
         case signed
         /// It selects one program, as `p:2` does. A list must have no other value.
         case program
+        /// It is a stream URL, and not one that only FFmpeg can read. A list must have no other value.
+        case receivable
     }
 
     /// It is one of these, compared by the parameter's kind: `1s` is `1000ms`, and `yes` is `true`.
@@ -98,6 +100,8 @@ indirect enum ValueTest: Sendable {
         case .form(.url): return URLParts.scheme(of: value.text) != nil
         case .form(.signed): return URLParts.hasSigner(value.text)
         case .form(.program): return ProgramFilter.number(in: value.text) != nil
+        case .form(.receivable):
+            return URLParts.Schemes.stream.contains(value.text) && !ReceiveOptions.isOnlyForFFmpeg(value.text)
         case .form(.address): return URLParts.isBareAddress(value.text)
         case .form(.multicast):
             return StreamURL.split(list: value.text).contains(where: ValueTest.mayBeMulticast)
@@ -123,6 +127,7 @@ indirect enum ValueTest: Sendable {
         case .form(.url): "a URL"
         case .form(.signed): "a URL with signer="
         case .form(.program): "one program"
+        case .form(.receivable): "one stream URL"
         case .form(.address): "an address"
         case .form(.multicast): "a multicast group"
         case .not(let test): "something other than " + test.text

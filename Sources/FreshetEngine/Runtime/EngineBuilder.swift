@@ -19,6 +19,7 @@ struct EngineBuilder {
     private let family = SlotFamily()
     private let sharedState = SharedStageState()
     private let position = PlayoutPosition()
+    private let handover: InputHandover?
     /// The memory of outputs that have ended, for those that are added.
     var spareRings: [ParcelRing] = []
     var sparePools: [PacketPool] = []
@@ -39,6 +40,7 @@ struct EngineBuilder {
         environment = channel?.environment
         channelStages = (channel?.supervision.channelStages ?? [])[...]
         keepsTime = channel != nil || EngineBuilder.keepsTime(stages)
+        handover = stages.contains { $0.has(.takesOverInput) } ? InputHandover() : nil
         random = PRNG(seed: seed)
         let limit = options.packetLimit + EngineBuilder.heldCount(stages)
         mainPool = PacketPool(slotCount: limit, family: family)
@@ -83,6 +85,7 @@ struct EngineBuilder {
         var context = StageContext(pool: pool, random: random.split(by: stageCount))
         context.reportsStatus = options.reportsStatus
         context.position = position
+        context.handover = handover
         if pool === mainPool { context.shared = sharedState }
         return context
     }

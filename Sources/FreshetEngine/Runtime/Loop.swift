@@ -308,6 +308,7 @@ final class Loop: Napper, @unchecked Sendable {
         for step in steps { step.supervisor?.collect(into: &step.stage.context) }
         let isUrgent = steps.contains { $0.stage.context.needsLowDelay }
         for step in steps { step.stage.context.isUrgent = isUrgent }
+        for segment in segments where segment.endSourceIfComplete() { mustRunAgain = true }
         let isStopRequested = segments.contains { !$0.isBranch && $0.isStopRequested }
         let isFatal = ownFailure != nil || segments.contains { $0.mustEndAll }
         let hasNews =

@@ -133,6 +133,21 @@ package final class PipelineSegment {
         if finishIndex == nil, hasOwnSource || (isBranch && isStopRequested) { finishIndex = 0 }
     }
 
+    /// Ends the source if a later stage takes no more input; true if it did so now. A source in another segment can
+    /// be reached only by a stop.
+    func endSourceIfComplete() -> Bool {
+        guard !isEnding, !isStopRequested,
+            let step = steps.first(where: { $0.stage.context.isInputComplete })
+        else { return false }
+        if hasOwnSource {
+            steps[0].stage.context.isStopping = true
+            finishIndex = 0
+        } else {
+            step.stage.context.requestStop()
+        }
+        return true
+    }
+
     /// What a turn came to.
     package enum Progress {
         /// Nothing moved.

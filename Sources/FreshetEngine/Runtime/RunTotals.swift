@@ -29,7 +29,10 @@ package struct RunTotals: Sendable {
 
     /// The totals of `stages`.
     package init(_ stages: [StageReport]) {
-        let receivers = stages.filter { $0.traits.contains(.receivesDatagrams) }
+        let isHandedOver = stages.contains {
+            $0.traits.contains(.takesOverInput) && $0.counters[.bytesOut] > 0
+        }
+        let receivers = stages.filter { !isHandedOver && $0.traits.contains(.receivesDatagrams) }
         let senders = stages.filter { $0.traits.contains(.sendsDatagrams) }
         isSender = receivers.isEmpty && !senders.isEmpty
         inputByteCount = stages.first { $0.traits.contains(.readsAhead) }?.counters[.bytesOut] ?? 0

@@ -51,6 +51,8 @@ public struct MediaInput: ~Copyable {
         package var position: PlayoutPosition?
         /// What is opened instead of ``location``, if it has that location.
         package var publishPoint: PublishPoint?
+        /// A UDP socket that is read instead of opening a `udp://` location.
+        package var socket: Int32?
 
         /// ``caFile`` and ``verifiesTLS`` together.
         package var trust: TLSTrust {

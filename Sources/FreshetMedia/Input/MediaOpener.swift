@@ -137,6 +137,10 @@ struct MediaOpener {
             _ = file.seek(to: 0)
             return try open(file, isLocal: file.canSeek, path: path)
         }
+        if let socket = options.socket, scheme == "udp" {
+            let bytes = DatagramBytes(socket: socket, url: location, timeout: serverTimeout)
+            return try open(bytes, isLocal: false, path: location)
+        }
         if scheme == "rtsp" {
             return try RTSPTransport.open(settings: options.settings) { transport throws(StageError) in
                 try frames(bytes: nil, isLocal: false, adding: transport)

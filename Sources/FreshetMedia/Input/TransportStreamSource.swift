@@ -124,10 +124,8 @@ final class TransportStreamSource {
     ) {
         let own = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount])
         loop?.pass(own)
-        if let keptCount = limit?.keep(own) {
-            if keptCount == 0 { return }
-            packet.setByteCount(keptCount)
-        }
+        limit?.trim(&packet)
+        if packet.byteCount == 0 { return }
         if let watch { watch.take(packets: packet.bytes, now: context.now) }
         packet.info.arrival = context.now
         if isNewRound {

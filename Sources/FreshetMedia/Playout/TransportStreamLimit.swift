@@ -1,16 +1,16 @@
-import FreshetCore
+package import FreshetCore
 import FreshetWire
 
 /// Ends a transport stream after a duration, without demuxing it.
 ///
 /// The leading stream ends in front of a frame. The other streams may be stored after it, so they go on until they reach
 /// the same time, and each completes its last PES packet.
-struct TransportStreamLimit {
+package struct TransportStreamLimit {
     /// For so many microseconds of the leading stream the others are awaited.
     private static let overrun: Int64 = 1_000_000
 
     /// True once all streams have ended.
-    private(set) var isReached = false
+    package private(set) var isReached = false
     private var microseconds: Int64
     private var cutter = StreamCutter(lengthMicroseconds: nil)
     /// The presentation time of the first frame that is left out, in ticks of 90 kHz.
@@ -18,13 +18,19 @@ struct TransportStreamLimit {
     /// The PIDs of the other streams that have not ended.
     private var running: Set<UInt16> = []
 
-    init(microseconds: Int64) { self.microseconds = microseconds }
+    package init(microseconds: Int64) { self.microseconds = microseconds }
 
     /// How much of the duration is left.
     var remaining: Int64 { max(1, microseconds - (cutter.playedMicroseconds ?? 0)) }
 
     /// Leaves no more than `span` of the duration.
-    mutating func shorten(to span: Int64) { microseconds -= max(0, remaining - span) }
+    package mutating func shorten(to span: Int64) { microseconds -= max(0, remaining - span) }
+
+    /// Removes the TS packets of `packet` that lie beyond the duration. Nobody else may share it.
+    package mutating func trim(_ packet: inout Packet) {
+        let bytes = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount])
+        packet.setByteCount(keep(bytes))
+    }
 
     /// Moves the packets of `bytes` that belong to the duration to the front, and returns their byte count.
     mutating func keep(_ bytes: UnsafeMutableRawBufferPointer) -> Int {

@@ -6,7 +6,7 @@ import Glibc
 /// Runs a ``Transcoder`` on a thread of its own, between the packets of a pipeline.
 ///
 /// The thread starts with the first track that must be re-encoded. Until then packets pass untouched, and so does a
-/// transport stream unless all of it is to be re-encoded.
+/// transport stream unless all of it is to be re-encoded or tracks are selected.
 package final class TranscodeThread {
     private enum Worker {
         case frames(WorkerThread)
@@ -22,13 +22,18 @@ package final class TranscodeThread {
     @exclusivity(unchecked) private var worker: Worker?
     private var ffmpeg: FFmpeg?
     private var packer: FramePacker?
-    private let transcodesAll: Bool
+    /// The tracks to take of a transport stream; `nil` for all.
+    private let streams: String?
+    private let demuxesStream: Bool
     @exclusivity(unchecked) private var hasCheckedRates = false
 
     /// A transcoder for the container called `formatName`; starts nothing.
-    package init(_ options: TranscodeOptions, formatName: String) throws(StageError) {
+    package init(_ options: TranscodeOptions, formatName: String, selecting streams: String? = nil)
+        throws(StageError)
+    {
         self.options = options
-        transcodesAll = options.mode == .all
+        self.streams = streams
+        demuxesStream = options.mode == .all || streams != nil
         container = try MediaContainer(named: formatName)
         descriptor = cffmpeg_make_event()
         guard descriptor >= 0 else {
@@ -52,7 +57,7 @@ package final class TranscodeThread {
     ) throws(StageError) {
         while !batch.isEmpty {
             // Once it is known that a stream passes, only a new format can change that.
-            let mayNeedWorker = !hasCheckedRates || transcodesAll || batch[0].info.flags.contains(.isFormat)
+            let mayNeedWorker = !hasCheckedRates || demuxesStream || batch[0].info.flags.contains(.isFormat)
             if worker == nil, mayNeedWorker { try startIfNeeded(for: batch[0], context: &context) }
             switch worker {
             case nil:
@@ -102,7 +107,7 @@ package final class TranscodeThread {
     private func startIfNeeded(for packet: borrowing Packet, context: inout StageContext) throws(StageError) {
         let format = packet.info.flags.contains(.isFormat) ? MediaFormat.attached(to: packet) : nil
         let isNeeded =
-            format.map { !options.tracks(of: $0, for: container).isEmpty } ?? transcodesAll
+            format.map { !options.tracks(of: $0, for: container).isEmpty } ?? demuxesStream
         guard isNeeded, format != nil || packet.unsafeAttachment == nil else {
             if !hasCheckedRates, let notice = options.unusedRates(encoded: []) {
                 context.report(.notice(notice))
@@ -118,7 +123,7 @@ package final class TranscodeThread {
             worker = .bytes(
                 try RemuxWorker(
                     ffmpeg, name: "the stream", isTransportStream: isTransportStream(packet.bytes),
-                    streams: "",
+                    streams: streams ?? "",
                     writer: transcoder, pipeByteCount: 256 << 10))
             return
         }

@@ -22,6 +22,27 @@ package enum StreamURLOptions {
         "localaddr", "sources", "pkt_size", "buffer_size", "fifo_size", "timeout", "buffer",
     ]
 
+    /// What FFmpeg reads from a `udp://` or `rtp://` URL, and libRIST from a `rist://` URL, beside ``foreign``.
+    private static let ofFFmpeg: Set<String> = [
+        "bitrate", "block", "broadcast", "burst_bits", "connect", "dscp", "fec", "local_port",
+        "local_rtcpport",
+        "local_rtpport", "localport", "localrtcpport", "localrtpport", "overrun_nonfatal", "reuse",
+        "reuse_socket", "rtcp_port", "rtcpport", "ttl", "udplite_coverage", "write_to_source",
+
+        "aes-type", "bandwidth", "buffer-max", "buffer-min", "cname", "compression", "congestion-control",
+        "encryption", "keepalive-interval", "key-rotation", "max-retries", "miface", "min-retries",
+        "password",
+        "profile", "reorder-buffer", "return-bandwidth", "rist_profile", "rtt", "rtt-max", "rtt-min",
+        "secret",
+        "session-timeout", "timing-mode", "username", "virt-dst-port", "weight",
+    ]
+
+    /// The options of `url` that FFmpeg would ignore.
+    package static func unknownToFFmpeg(in url: URLParts) -> [(key: String, value: Substring)] {
+        let options = (try? url.options(separatedBy: "&?")) ?? []
+        return options.filter { !foreign.contains($0.key) && !ofFFmpeg.contains($0.key) }
+    }
+
     /// The options of `url` under Freshet's names. Beside ``own`` these are `timeout`, `ts-packets` and `socket-buffer`.
     package static func read(_ url: URLParts) throws(StageError) -> [(key: String, value: String)] {
         var options: [(key: String, value: String)] = []

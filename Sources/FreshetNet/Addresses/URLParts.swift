@@ -118,13 +118,16 @@ package struct URLParts: Sendable {
     }
 
     /// True when `text` is a stream's URL, or a list of them, with `signer=`.
-    package static func hasSigner(_ text: String) -> Bool {
+    package static func hasSigner(_ text: String) -> Bool { signer(in: text) != nil }
+
+    /// The value of the first such `signer=`.
+    package static func signer(in text: String) -> String? {
         // The commas of a join URL separate its hosts.
-        if let url = try? ControlURL(text) { return url.signer != nil }
-        return StreamURL.split(list: text).contains { url in
-            guard let parts = try? URLParts(url), Schemes.stream.contains(url) else { return false }
-            return (try? parts.options(separatedBy: "&?"))?.contains { $0.key == "signer" } ?? false
+        if let url = try? ControlURL(text) { return url.signer }
+        let options = StreamURL.split(list: text).filter(Schemes.stream.contains).flatMap {
+            (try? URLParts($0).options(separatedBy: "&?")) ?? []
         }
+        return options.first { $0.key == "signer" }.map { PercentText.plain($0.value) ?? String($0.value) }
     }
 
     /// A usage error about this URL.

@@ -1,4 +1,5 @@
 import CLinux
+import Glibc
 
 /// A UDP socket that does not block.
 public struct UDPSocket: ~Copyable {
@@ -138,6 +139,12 @@ public struct UDPSocket: ~Copyable {
     /// The kernel may hand over several equal datagrams of one sender in one piece (UDP_GRO); false when it
     /// cannot.
     public borrowing func coalesceArrivals() -> Bool { clinux_coalesce_receive(number) == 0 }
+
+    /// Copies the next datagram into `buffer` and leaves it in the socket. Returns its length; `nil` if none waits.
+    package borrowing func peek(into buffer: inout [UInt8]) -> Int? {
+        let count = recv(number, &buffer, buffer.count, Int32(MSG_PEEK | MSG_DONTWAIT))
+        return count >= 0 ? count : errno == EAGAIN ? nil : 0
+    }
 
     /// Sends one datagram to `address`, or where the socket is connected when it is `nil`: for rare messages.
     public borrowing func send(_ bytes: RawSpan, to address: SocketAddress?) -> Errno? {

@@ -389,6 +389,8 @@ package struct Receiver: ~Copyable {
         case .noRendition(let offered):
             let names = offered.map(\.description).joined(separator: ", ")
             throw .failure("the stream has no rendition \(state.rendition); --quality takes auto, \(names)")
+        case .silence(let duration) where configuration.failsOnSilence:
+            throw .failure("the stream broke off: nothing has come for \(duration.count / 1_000_000) ms")
         case .silence(let span):
             context.report(.notice("nothing has come for \(span.count / 1_000_000) ms: this is the end"))
             node?.withNode { $0.end(context: &context) }

@@ -23,6 +23,8 @@ package struct ReceiverConfiguration {
     package var streams: [Stream]
     /// At the end of a stream it waits for the next.
     package var stays = false
+    /// A timeout after the first packet is a failure, and not the stream's end.
+    package var failsOnSilence = false
     /// Which rendition of the first stream it takes.
     package private(set) var quality = Quality.fixed(.source)
     /// False for a relay that gives no packets out.

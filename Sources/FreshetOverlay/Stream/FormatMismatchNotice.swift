@@ -56,7 +56,7 @@ package struct FormatMismatchNotice {
     }
 
     /// True for a GRE header as the main profile has it: version 0, no checksum, one of its protocols.
-    private static func isMainProfile(_ bytes: RawSpan) -> Bool {
+    package static func isMainProfile(_ bytes: RawSpan) -> Bool {
         guard bytes.byteCount > 4 else { return false }
         let header = bytes.uint32(at: 0)
         return header & 0xCF07_0000 == 0

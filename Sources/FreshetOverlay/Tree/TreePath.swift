@@ -208,7 +208,8 @@ package struct TreePath: ~Copyable {
         inputEpoch = first.epoch
         guard first.ssrc != node.configuration.join.epoch else {
             let reason = "the source has restarted with the same SSRC, and viewers cannot tell"
-            return context.report(.notice("\(reason): put depacketize ! packetize before tree-send"))
+            return context.report(
+                .notice("\(reason): use freshet send, or put depacketize ! packetize before tree-send"))
         }
         forgetStream()
         session.noteBeginning(first.extendedSequence, now: context.now)

@@ -49,7 +49,10 @@ struct KeyTests {
             (["send", input, "--to", place.url(), "--encrypt", keys.secret], "needs --sign"),
             (["send", input, "--to", place.url("udp"), "--sign", keys.key], "relay --plain"),
             (["send", input, "--to", place.url("rtp", keys.signer)], "not signed with that key"),
-            (["send", place.url("rtp", keys.signer), "--to", place.url()], "cannot check signer="),
+            (
+                ["send", place.url("rtp", keys.signer), "--format", "rtp", "--to", place.url()],
+                "cannot check signer="
+            ),
             (["record", place.url("udp", keys.signer), out], "signer= needs rtp://"),
             (["record", place.url("rtp", String(keys.signer.dropLast())), out], "copy it whole"),
             (["record", place.url("rtp", "max-age=1h"), out], "needs signer="),

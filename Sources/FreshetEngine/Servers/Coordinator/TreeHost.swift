@@ -114,7 +114,7 @@ final class TreeHost {
             let service = try CoordinatorService.start(options)
             address = address.with(port: UInt16(clamping: service.port))
             url = service.joinURL(name: url.name)
-            url.signer = signer?.text
+            url.signer = signer?.text ?? URLParts.signer(in: arguments.text("signed-source"))
             sourceToken = try service.sourceURL(name: url.name).sourceToken
             self.service = service
             if let warning = service.addressWarning { context.report(.notice(warning)) }

@@ -67,6 +67,8 @@ public struct DemuxStage: Stage, ~Copyable {
     /// Keeps outputs off the files that will be read.
     private let files: [InputFiles]
     private let mayWait: Bool
+    /// What is reported at the start.
+    private let notices: [String]
     /// Packets that it has given are not yet taken.
     private var hasPendingOutput = false
     private var isAtEnd = false
@@ -76,6 +78,11 @@ public struct DemuxStage: Stage, ~Copyable {
 
     /// A stage with the given parameters; opens nothing.
     public init(arguments: StageArguments) throws(StageError) {
+        try self.init(arguments: arguments, socket: nil)
+    }
+
+    /// The same for a `udp://` input whose `socket` is open already.
+    init(arguments: StageArguments, socket: Int32?) throws(StageError) {
         var options = MediaInput.Options(location: arguments.text("input"))
         let locations = arguments.list("input")
         if locations.contains(where: URLParts.hasSigner) {
@@ -122,6 +129,8 @@ public struct DemuxStage: Stage, ~Copyable {
             throw .usage(
                 "demux: reconnect is for live sources, not \(options.location); loop plays a file again")
         }
+        options.socket = socket
+        notices = socket == nil ? FFmpegURL.translateStreamOptions(in: &options) : []
         mayWait = DemuxStage.waiting(arguments: arguments) == .long
         files = (locations + [options.caFile]).map { InputFiles($0, rule: arguments.fileRule) }
         medium = ReturningInput(
@@ -154,6 +163,7 @@ public struct DemuxStage: Stage, ~Copyable {
 
     /// Opens the medium; waits for a server.
     public mutating func start(context: inout StageContext) throws(StageError) {
+        for notice in notices { context.report(.notice(notice)) }
         try medium.open(context: &context)
     }
 

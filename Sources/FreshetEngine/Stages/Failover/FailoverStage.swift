@@ -29,6 +29,7 @@ struct FailoverStage: Stage, ~Copyable {
         let timeout: Nanoseconds
         /// Keeps outputs off the backup's files.
         let files: InputFiles
+        let notices: [String]
 
         init(_ arguments: StageArguments, rule: FileRule) throws(StageError) {
             let location = arguments.text("backup")
@@ -48,6 +49,7 @@ struct FailoverStage: Stage, ~Copyable {
             // A listener's URL is checked now, though its thread makes it.
             var checked = options
             _ = try RTMPListener.attach(to: &checked)
+            notices = FFmpegURL.translateStreamOptions(in: &options)
             self.options = options
             self.timeout = timeout
             files = InputFiles(location, rule: rule)
@@ -101,6 +103,7 @@ struct FailoverStage: Stage, ~Copyable {
             context.problem = nil
             return
         }
+        for notice in next.notices where thread == nil { context.report(.notice(notice)) }
         if next.isFile, check == nil { check = BackupCheck(next.options) }
         if failover == nil {
             failover = try FailoverSwitch(

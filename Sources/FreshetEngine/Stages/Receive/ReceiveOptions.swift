@@ -41,6 +41,10 @@ package struct ReceiveOptions {
     static let stayParameter = StageParameter(
         "stay", .flag, default: "false", "when the source ends its stream, wait for the next")
 
+    static let onTimeoutParameter = StageParameter(
+        "on-timeout", .choice(["end", "fail", "wait"]), default: "end",
+        "what a timeout does to a stream that has begun, also one in the URL; wait: it has no effect at all")
+
     static let parameters =
         [
             StageParameter("interface", .text, default: "", "interface to listen on, by name or address"),
@@ -48,7 +52,7 @@ package struct ReceiveOptions {
                 "source", .text, default: "", "the sender's address, for source-specific multicast"),
             StageParameter(
                 "timeout", .seconds, default: "0", "end after this long without a packet; 0: never"),
-            stayParameter,
+            onTimeoutParameter, stayParameter,
             StageParameter(
                 "detect", .flag, default: "false",
                 "accept both RTP and raw MPEG-TS, whatever the URL's scheme; the next stages must take both"),
@@ -93,6 +97,17 @@ package struct ReceiveOptions {
             throw .usage("'\(text)': only RTP packets can be told apart when they come by several paths")
         }
         return urls
+    }
+
+    /// True for a URL that a receiver refuses, and that has only options of FFmpeg or libRIST.
+    static func isOnlyForFFmpeg(_ text: String) -> Bool {
+        guard let parts = try? URLParts(text), URLParts.Schemes.datagram.contains(text),
+            StreamURL.split(list: text).count == 1, StreamURLOptions.unknownToFFmpeg(in: parts).isEmpty
+        else { return false }
+        guard let url = try? AssumedAddress.check({ () throws(StageError) in try StreamURL(text) }) else {
+            return !parts.query.isEmpty || (try? parts.port(from: 1)) != nil
+        }
+        return url.address.isSourceSpecific && url.source == nil
     }
 
     /// The most paths by which one stream comes.

@@ -35,6 +35,9 @@ struct ReceiveStage<Variant: ReceiveVariant>: Stage, ~Copyable {
     private let host: RunHost?
     private var receiver: Receiver?
     private var sockets: ReceiverSockets?
+    private let ignoresTimeout: Bool
+    /// Set until a stream begins, if a later stage can take over another format.
+    private var probe: FormatProbe?
 
     static var descriptor: StageDescriptor { Variant.descriptor }
 
@@ -60,6 +63,8 @@ struct ReceiveStage<Variant: ReceiveVariant>: Stage, ~Copyable {
             try configuration.choose(quality)
         }
         configuration.stays = arguments.flag("stay")
+        configuration.failsOnSilence = arguments.text("on-timeout") == "fail"
+        ignoresTimeout = arguments.text("on-timeout") == "wait"
         configuration.fetch.latency = arguments.latency("latency") ?? configuration.fetch.latency
         sources = [source, fallback].compactMap { $0 }
         self.configuration = configuration
@@ -68,11 +73,52 @@ struct ReceiveStage<Variant: ReceiveVariant>: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        for source in sources { configuration.streams.append(try source.stream()) }
+        for source in sources {
+            var stream = try source.stream()
+            if ignoresTimeout { stream.timeout = .zero }
+            configuration.streams.append(stream)
+        }
+        // FFmpeg reads one path, and verifies no signatures.
+        if context.handover != nil, case .direct(let options) = sources[0], options.urls.count == 1,
+            options.authentication == nil
+        {
+            probe = FormatProbe(options.urls[0])
+        }
         let sockets = try ReceiverSockets(sources, cacheOptions: cacheOptions, host: host)
         self.sockets = sockets
         receiver = Receiver(configuration, host: sockets, now: context.now)
-        try receiver?.start(context: &context)
+        do { try receiver?.start(context: &context) } catch {
+            guard probe?.mayNamePeer == true else { throw error }
+            handOver(.url, because: error.message, context: &context)
+        }
+    }
+
+    @inline(never)
+    private mutating func probeFormat(context: inout StageContext) {
+        guard context.counters[.received] == 0, let socket = sockets?.driver?.sockets.all.first else {
+            probe = nil
+            return
+        }
+        switch probe?.look(at: socket.listening.socket) {
+        // The receiver must not read a datagram that arrives just now.
+        case .silent: context.isReadable = false
+        case .undecided, nil: break
+        case .transportStream: probe = nil
+        case .other(let format):
+            let input: InputHandover.Input = probe?.url.scheme == .udp ? .socket(socket.number) : .url
+            handOver(input, because: "the stream is \(format)", context: &context)
+        }
+    }
+
+    private mutating func handOver(
+        _ input: InputHandover.Input, because reason: String, context: inout StageContext
+    ) {
+        probe = nil
+        receiver = nil
+        if input == .url { sockets = nil }
+        context.report(.notice("\(reason), so FFmpeg reads this input"))
+        context.handover?.input = input
+        context.finishSource()
     }
 
     mutating func process(
@@ -83,6 +129,7 @@ struct ReceiveStage<Variant: ReceiveVariant>: Stage, ~Copyable {
             sockets?.driver?.changeBatch(
                 to: changed.duration("batch") ?? .zero, mayGrow: changed.isGiven("batch-max"))
         }
+        if probe != nil { probeFormat(context: &context) }
         try receiver?.run(into: &output, context: &context)
     }
 

@@ -63,6 +63,8 @@ package struct TranscodeStage: Stage, ~Copyable {
             TranscodeStage.options(arguments, mode: "mode"), formatName: arguments.text("format"))
     }
 
+    init(_ thread: TranscodeThread) { self.thread = thread }
+
     package mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {

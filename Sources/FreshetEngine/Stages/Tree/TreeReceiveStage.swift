@@ -36,7 +36,7 @@ struct TreeReceiveVariant: ReceiveVariant {
                     "quality", .text, default: "source",
                     "which rendition: source, one such as 360p, or auto, which needs a later splice stage"
                 ),
-                ReceiveOptions.stayParameter,
+                ReceiveOptions.onTimeoutParameter, ReceiveOptions.stayParameter,
             ] + MulticastOptions.receiving + CongestionParameters.all + TreeOptions.parameters
                 + CacheOptions.parameters + FetchOptions.parameters,
             example:

@@ -25,6 +25,9 @@ struct TreeSendStage: Stage, ~Copyable {
                     "key-file", .text, default: "",
                     "the .key file of the sign stage, for signer= in the join URL"),
                 StageParameter(
+                    "signed-source", .text, default: "",
+                    "the URL of a signed stream that is forwarded, for its signer= in the join URL"),
+                StageParameter(
                     "wait-viewers", .integer(0...100_000), default: "0",
                     "start when this many viewers have joined"),
                 StageParameter(
@@ -40,11 +43,11 @@ struct TreeSendStage: Stage, ~Copyable {
                 ),
                 StageParameter(
                     "pass", .flag, default: "true",
-                    "pass the packets to the next stage too; false: to the tree only"),
+                    "pass the packets to the next stage too, if there is one"),
             ] + MulticastOptions.sending + SentRendition.parameters + TreeOptions.parameters
                 + CacheOptions.parameters,
             example:
-                "demux input=media/clip.ts ! packetize ! pace ! tree-send name=show listen=:7400 pass=false"
+                "demux input=media/clip.ts ! packetize ! pace ! tree-send name=show listen=:7400"
         )
         .declaring(.networkOutput)
         .declaring(.secret, for: "token")
