@@ -1,4 +1,5 @@
 public import FreshetCore
+internal import FreshetNet
 
 /// A checked pipeline: every stage exists, its parameters can be read, and the ports match. Nothing is opened
 /// yet.
@@ -38,6 +39,20 @@ public struct Pipeline: Sendable {
         self.name = name
         stages = try PipelinePlanner(registry: registry, flags: []).chain(nodes, fed: nil)
         try ProtectionCheck.check(stages, allowsPlain: allowsPlain)
+    }
+
+    /// Throws for what its stages would refuse, as far as that shows without a file, a socket or a name lookup.
+    package func checkWithoutOpening() throws(PipelineError) {
+        for stage in stages.flattened {
+            let hasStreamURLs = stage.has([.receivesDatagrams, .sendsDatagrams])
+            let urls = hasStreamURLs ? stage.urls(declared: [.source, .destination]) : []
+            do throws(StageError) {
+                try stage.kind.descriptor.rules?.check?(stage.arguments)
+                for url in urls where URLParts.Schemes.datagram.contains(url) {
+                    _ = try AssumedAddress.check { () throws(StageError) in try StreamURL(url) }
+                }
+            } catch { throw PipelineError(error, at: stage.location) }
+        }
     }
 
     /// Checks a pipeline in text form.

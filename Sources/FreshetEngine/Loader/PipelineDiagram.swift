@@ -49,7 +49,7 @@ public enum PipelineDiagram {
     }
 
     /// `text` so that ``PipelineText`` and ``PipelineParameters`` read it as it is.
-    private static func quoted(_ text: String) -> String {
+    package static func quoted(_ text: String) -> String {
         let written = text.map { (character: Character) -> String in
             switch character {
             case "\\", "'", "\"": "\\\(character)"

@@ -21,6 +21,9 @@ struct RunOptions {
             Option(
                 "show-pipeline", .flag,
                 "print the command's pipeline file, or with --filter its stages, and exit"),
+            Option(
+                "dry-run", .flag, "print the stages that would run, as text for freshet run, and open nothing"
+            ),
         ].grouped("General")
     }
 
@@ -43,6 +46,8 @@ struct RunOptions {
     var isVerbose = false
     /// Print the pipeline instead of running it.
     var showsPipeline = false
+    /// Print the resolved stages instead of running them.
+    var isDryRun = false
 
     /// The options in `arguments`, except those that the pipeline has as parameters of its own.
     init(_ arguments: Arguments, beside parameters: Set<String>) throws(PipelineError) {
@@ -55,5 +60,7 @@ struct RunOptions {
         isQuiet = flag("quiet")
         isVerbose = flag("verbose")
         showsPipeline = flag("show-pipeline")
+        isDryRun = flag("dry-run")
+        if showsPipeline, isDryRun { throw .usage("give --dry-run or --show-pipeline, not both") }
     }
 }

@@ -22,7 +22,7 @@ enum CheckCommand {
     private static var syntax: CommandSyntax {
         CommandSyntax(
             name: "check", summary: "Check a pipeline or a service file and draw it, without running it",
-            forms: ["FILE [name=value ...]", "'STAGE name=value ! STAGE ...'"],
+            forms: ["FILE [name=value ...]", "STAGE name=value ! STAGE ..."],
             operands: [RunCommand.operand],
             examples: ["freshet check Pipelines/watch.json5 rtp://239.77.1.1:5004 out=show.ts"])
     }
@@ -62,6 +62,7 @@ enum CheckCommand {
             var warnings = PipelineWarnings()
             warnings.add(pipeline, of: description.name)
             warn(warnings.lines)
+            command.warnOfMissingPacer(in: pipeline, arguments)
         }
         return CommandLineTool.Status.done
     }

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetNet
 
 /// A pipeline as a command: its parameters are the options. `send`, `watch`, `record` and `relay` are such commands, and
 /// `run` and `check` make one of a file.
@@ -14,7 +15,7 @@ struct PipelineCommand {
     /// The command of a pipeline file that is built into the program.
     static func builtIn(_ name: String, text: String) -> Command {
         @Sendable func load() throws(PipelineError) -> PipelineCommand {
-            // Without a file name, errors name no place: one in the program's own file means nothing to the user.
+            // Without a file name, errors name no position: one in the program's own file means nothing to the user.
             let description = try PipelineFile.read(text, name: name, file: "")
             return PipelineCommand(description: description, text: text, isBuiltIn: true)
         }
@@ -105,12 +106,31 @@ struct PipelineCommand {
             return CommandLineTool.Status.done
         }
         if isBuiltIn { try Suggestions(arguments.syntax).checkSources(arguments) }
-        guard let given = try resolvingAnnounced(arguments, isQuiet: options.isQuiet) else {
+        do { return try run(arguments, options: options) } catch {
+            throw isBuiltIn ? DestinationAdvice.adding(to: error, arguments) : error
+        }
+    }
+
+    private func run(_ arguments: Arguments, options: RunOptions) throws(PipelineError) -> Int32 {
+        guard let given = try resolvingAnnounced(arguments, options: options) else {
             return CommandLineTool.Status.done
         }
-        let pipeline = try Pipeline(
-            description, given: given,
-            settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
+        func resolve() throws(PipelineError) -> Pipeline {
+            try Pipeline(description, given: given, settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
+        }
+        let pipeline = options.isDryRun ? try AssumedAddress.check(resolve) : try resolve()
+        if !options.isQuiet { warnOfMissingPacer(in: pipeline, arguments) }
+        if options.isDryRun {
+            try DryRun.show(pipeline, isQuiet: options.isQuiet)
+            return CommandLineTool.Status.done
+        }
+        if !isBuiltIn { try DryRun.refuseMaskedSecret(in: pipeline) }
         return try PipelineRun(pipeline, options: options).run()
+    }
+
+    /// Warns of a file that goes to the network unpaced, unless `--pace off` has asked for that.
+    func warnOfMissingPacer(in pipeline: Pipeline, _ arguments: Arguments) {
+        guard arguments.text("pace") != "off", let warning = PacingWarning.text(for: pipeline) else { return }
+        CheckCommand.warn([warning])
     }
 }

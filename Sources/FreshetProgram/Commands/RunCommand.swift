@@ -13,13 +13,15 @@ enum RunCommand {
 
     /// The first argument of `run` and `check`.
     static var operand: Option {
-        Option(required: "file", "a pipeline file, or a pipeline as text: stages joined by '!'")
+        Option(
+            required: "file", "a pipeline file, or a pipeline as text: stages joined by '!', in quotes or not"
+        )
     }
 
     private static var syntax: CommandSyntax {
         CommandSyntax(
             name: "run", summary: "Run a pipeline from a file, or written as text",
-            forms: ["FILE [name=value ...] [options]", "'STAGE name=value ! STAGE ...' [options]"],
+            forms: ["FILE [name=value ...] [options]", "STAGE name=value ! STAGE ... [options]"],
             operands: [operand],
             options: RunOptions.all,
             sections: [
@@ -31,7 +33,7 @@ enum RunCommand {
             ],
             examples: [
                 "freshet run Pipelines/send.json5 clip.mp4 to=rtp://239.77.1.1:5004",
-                "freshet run 'demux input=clip.mp4 ! record output=clip.mkv'",
+                "freshet run demux input=clip.mp4 ! record output=clip.mkv",
             ])
     }
 }
@@ -47,11 +49,13 @@ extension Command {
             throw .usage("\(name) needs the pipeline first: \(syntax().usages[0])")
         }
         self.init(name: name, syntax: syntax) { words throws(PipelineError) in
-            guard let target = words.first, !target.hasPrefix("--"), target != "-h" else {
+            guard let first = words.first, !first.hasPrefix("--"), first != "-h" else {
                 return try withoutPipeline.run(words)
             }
+            let pipeline = PipelineWords(words)
+            let target = pipeline.target
             let invocation = "\(name) \(TextFile.exists(target) ? target : "PIPELINE")"
-            return try body(try PipelineCommand.load(target), Array(words.dropFirst()), invocation)
+            return try body(try PipelineCommand.load(target), pipeline.rest, invocation)
         }
     }
 }

@@ -66,7 +66,7 @@ enum Completions: String, CaseIterable {
     }
 
     private static func zsh(_ syntaxes: [CommandSyntax]) -> String {
-        func quoted(_ text: String) -> String { "'" + text.flatMap { $0 == "'" ? "'\\''" : "\($0)" } + "'" }
+        let quoted = ShellWord.quoted
         func escaped(_ text: String) -> String {
             String(text.flatMap { "[]:\\".contains($0) ? "\\\($0)" : "\($0)" })
         }

@@ -17,7 +17,7 @@ enum ShortHelp {
         "send": ["to", "loop", "start", "interface", "ttl", "name", "transcode", "video-rate", "fec"],
         "watch": ["play", "out", "latency", "interface", "stay", "timeout"],
         "record": ["duration", "segment", "latency", "interface", "stay", "timeout"],
-        "relay": ["to", "interface", "ttl", "stay", "latency", "children"],
+        "relay": ["to", "name", "interface", "ttl", "stay", "latency", "children"],
         "coordinate": ["listen", "host", "token", "require-token", "http"],
     ]
     /// The explanations whose first clause does not stand alone.

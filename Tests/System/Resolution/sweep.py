@@ -129,6 +129,17 @@ class Comparison:
                 longer.append((name, generator.choice(known[name])))
             if self.compare(Case(subject, tuple(longer))) or generator.random() < 0.03:
                 options = longer
+        if subject in COMMANDS:
+            self.check_dry_run(Case(subject, tuple(options)))
+
+    def check_dry_run(self, case):
+        """What a dry run prints must resolve to the same again."""
+        first = self.program.run(case.subject, *case.words(), "--dry-run")
+        if first.status != 0 or "***" in first.output:
+            return
+        second = self.program.run("run", first.output, "--dry-run")
+        if second.output != first.output:
+            self.failures.append(f"{case}\n  prints {first}\n  which runs as {second}")
 
 
 def main(path, seeds, folder):

@@ -1,0 +1,37 @@
+import FreshetCore
+import FreshetNet
+
+/// For a destination that a command has refused: the command line of another command that takes it.
+enum DestinationAdvice {
+    /// `error` with that command line as its remedy, if it is about a destination in `arguments`.
+    static func adding(to error: PipelineError, _ arguments: Arguments) -> PipelineError {
+        let sources = arguments.texts("input") + arguments.texts("source")
+        guard error.kind == .usage, sources.count == 1 else { return error }
+        func words(_ text: String) -> String { " " + text.lowercased().replacing("'", with: " ") + " " }
+        for destination in ["to", "out", "output"].flatMap(arguments.texts) {
+            guard words(error.message).contains(words(destination)),
+                let (commands, option) = commands(for: destination), !commands.contains(arguments.syntax.name)
+            else { continue }
+            let line = ["freshet", commands[0], sources[0]] + option + [destination]
+            let reason = error.message.split(separator: "; ").first ?? ""
+            return .usage("\(reason); use: " + line.map(ShellWord.quotedIfNeeded).joined(separator: " "))
+        }
+        return error
+    }
+
+    /// The commands that take `destination`, and the words that the first of them needs before it.
+    private static func commands(for destination: String) -> (names: [String], option: [String])? {
+        if URLParts.Schemes.datagram.contains(destination) || URLParts.isPushed(destination) {
+            return (["relay", "send", "watch"], ["--to"])
+        }
+        switch URLParts.scheme(of: destination) {
+        case "freshet": return (["relay", "send"], ["--to"])
+        case "http": return (["watch"], ["--out"])
+        case "https": return (["watch"], ["--tls-certificate", "FILE", "--tls-key", "FILE", "--out"])
+        case nil where destination == "-": return (["watch"], ["--out"])
+        case nil where destination.contains(".") && !URLParts.isBareAddress(destination):
+            return SocketAddress(destination, port: 0) == nil ? (["record", "watch"], []) : nil
+        default: return nil
+        }
+    }
+}
