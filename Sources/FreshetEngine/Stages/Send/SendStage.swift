@@ -75,7 +75,7 @@ struct SendStage<Variant: SendVariant>: Stage, ~Copyable {
         bufferByteCount = max(
             arguments.integer("buffer") ?? 0, requests.compactMap(\.url.bufferByteCount).max() ?? 0)
         descriptionFile = file
-        let latency = ([arguments.latency("latency")] + requests.map(\.url.latency)).compactMap { $0 }.max()
+        let latency = arguments.latency("latency") ?? requests.compactMap(\.url.latency).max()
         history = HistoryOptions(arguments, latency: latency)
     }
 
