@@ -20,6 +20,8 @@ public enum StageEvent: Sendable, Equatable {
 package final class SharedStageState {
     /// The stream comes from the backup source.
     package var isOnBackup = false
+    /// The source is a receiver, whose sender does not heed back-pressure.
+    package var isReceivedLive = false
 
     /// The state at the start of a run.
     package init() {}

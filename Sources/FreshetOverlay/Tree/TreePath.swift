@@ -191,11 +191,8 @@ package struct TreePath: ~Copyable {
 
     mutating func originate(_ packet: borrowing Packet, context: inout StageContext) {
         let info = packet.info
-        if info.epoch != inputEpoch {
-            // Late packets of the epoch before are dropped.
-            guard Int32(bitPattern: info.epoch &- inputEpoch) > 0 else { return }
-            restart(with: info, context: &context)
-        }
+        // Late packets of the epoch before are dropped.
+        guard info.epoch == inputEpoch || restart(with: info, context: &context) else { return }
         if info.isDamaged { node.delivery.damagedCount &+= 1 }
         guard note(packet, from: nil, now: context.now),
             let repairSymbol = fecStripe?.repairSymbol(after: packet, pool: context.pool)
@@ -203,17 +200,20 @@ package struct TreePath: ~Copyable {
         _ = forwardFEC(repairSymbol, repairSymbol.info.extendedSequence, from: nil, now: context.now)
     }
 
-    /// The input has a new epoch from `first` on. To the tree that is a restart of its source.
-    private mutating func restart(with first: PacketInfo, context: inout StageContext) {
+    /// Returns true if the input has a new epoch from `first` on. To the tree that is a restart of its source.
+    package mutating func restart(with first: PacketInfo, context: inout StageContext) -> Bool {
+        guard Int32(bitPattern: first.epoch &- inputEpoch) > 0 else { return false }
         inputEpoch = first.epoch
         guard first.ssrc != node.configuration.join.epoch else {
             let reason = "the source has restarted with the same SSRC, and viewers cannot tell"
-            return context.report(
-                .notice("\(reason): use freshet send, or put depacketize ! packetize before tree-send"))
+            let remedy = "use freshet send, or put depacketize ! packetize before tree-send"
+            context.report(.notice("\(reason): \(remedy)"))
+            return true
         }
         forgetStream()
         session.noteBeginning(first.extendedSequence, now: context.now)
         node.begin(first.ssrc, at: first.extendedSequence)
+        return true
     }
 
     /// The source has sent everything.

@@ -78,6 +78,7 @@ struct ReceiveStage<Variant: ReceiveVariant>: Stage, ~Copyable {
             if ignoresTimeout { stream.timeout = .zero }
             configuration.streams.append(stream)
         }
+        context.shared.isReceivedLive = configuration.fetch.from == nil
         // FFmpeg reads one path, and verifies no signatures.
         if context.handover != nil, case .direct(let options) = sources[0], options.urls.count == 1,
             options.authentication == nil
@@ -88,8 +89,8 @@ struct ReceiveStage<Variant: ReceiveVariant>: Stage, ~Copyable {
         self.sockets = sockets
         receiver = Receiver(configuration, host: sockets, now: context.now)
         do { try receiver?.start(context: &context) } catch {
-            guard probe?.mayNamePeer == true else { throw error }
-            handOver(.url, because: error.message, context: &context)
+            guard let probe, probe.mayNamePeer else { throw error }
+            handOver(.url, because: "Freshet cannot listen at \(probe.url.address)", context: &context)
         }
     }
 

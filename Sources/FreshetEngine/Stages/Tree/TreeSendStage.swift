@@ -76,9 +76,6 @@ struct TreeSendStage: Stage, ~Copyable {
             }
         })
 
-    /// How often it is looked whether enough viewers have come.
-    private static let waitInterval = Nanoseconds.milliseconds(50)
-
     private let arguments: StageArguments
     private let passes: Bool
     private var filter: EarlierMediaFilter?
@@ -92,14 +89,17 @@ struct TreeSendStage: Stage, ~Copyable {
     private var destination: DestinationCheck
     private let cacheOptions: CacheOptions
     private var cache: CacheMember?
-    private var isWaiting: Bool
-    private var waitDeadline: Instant?
+    private var viewerWait: ViewerWait?
+    private var closeDeadline: Instant?
     /// Watches the driver, which is made with the first packet.
     private var poller: Poller?
 
     /// How long the stream waits for the coordinator to let its source in. By more, a live one would be late for good.
     private static let entryTimeout = Nanoseconds.seconds(3)
     private var entryDeadline: Instant?
+    /// Viewers drop the packets of a restarted source until the coordinator has named it, so those wait this long.
+    private static let restartDelay = Nanoseconds.milliseconds(100)
+    private var restartDeadline: Instant?
 
     /// Reads the parameters; opens nothing.
     init(arguments: StageArguments) throws(StageError) {
@@ -111,7 +111,7 @@ struct TreeSendStage: Stage, ~Copyable {
         self.arguments = arguments
         passes = arguments.flag("pass")
         self.cacheOptions = cacheOptions
-        isWaiting = (arguments.integer("wait-viewers") ?? 0) > 0
+        viewerWait = ViewerWait(for: arguments.integer("wait-viewers") ?? 0)
         self.destination = destination
         self.host = host
         self.groups = groups
@@ -153,12 +153,15 @@ struct TreeSendStage: Stage, ~Copyable {
         if context.isStopping, !isAdmitted { return input.removeAll() }
         try destination.check(input, context: &context)
         if !input.isEmpty, filter?.admits(at: context.now) == false {
-            while !output.isFull, let packet = input.popFirst() { if passes { output.append(packet) } }
-            return
+            return bypass(&input, into: &output)
         }
         // Until then the stream has no SSRC, and there is nothing to join for.
         guard driver != nil || !input.isEmpty else { return }
-        if isWaiting, !hasEnough(context.now) { return }
+        switch viewerWait?.judge(viewerCount: host.viewerCount, context: &context) {
+        case .hold: return
+        case .skip: return bypass(&input, into: &output)
+        case .start, nil: viewerWait = nil
+        }
         if driver == nil { try join(input[0].info, context: &context) }
         if let limit = entryDeadline {
             // What is sent before nobody could get: it waits here, and so does what is behind it.
@@ -166,7 +169,7 @@ struct TreeSendStage: Stage, ~Copyable {
             if !isAdmitted, context.now < limit { return }
             entryDeadline = nil
         }
-        while !output.isFull, let packet = input.popFirst() {
+        while !output.isFull, !waitsForRestart(input, context: &context), let packet = input.popFirst() {
             guard packet.info.flags.contains(.hasSequence) else {
                 throw .usage("tree-send needs RTP packets; put packetize ! pace before it")
             }
@@ -189,10 +192,19 @@ struct TreeSendStage: Stage, ~Copyable {
         monitor?.note(failure: channel?.outage ?? "", if: channel?.outage != nil)
     }
 
-    private mutating func hasEnough(_ now: Instant) -> Bool {
-        isWaiting = host.viewerCount < arguments.integer("wait-viewers") ?? 0
-        waitDeadline = isWaiting ? now + TreeSendStage.waitInterval : nil
-        return !isWaiting
+    /// Passes `input` on without sending it to the tree.
+    private func bypass(_ input: inout PacketBatch, into output: inout PacketBatch) {
+        while !output.isFull, let packet = input.popFirst() { if passes { output.append(packet) } }
+    }
+
+    /// True while the next packet of `input` begins a restart that the viewers may not know of yet.
+    private mutating func waitsForRestart(_ input: borrowing PacketBatch, context: inout StageContext) -> Bool
+    {
+        if !input.isEmpty, driver?.node.tree?.restart(with: input[0].info, context: &context) == true {
+            restartDeadline = context.now + TreeSendStage.restartDelay
+        }
+        if let deadline = restartDeadline, deadline <= context.now { restartDeadline = nil }
+        return restartDeadline != nil
     }
 
     private mutating func join(_ first: PacketInfo, context: inout StageContext) throws(StageError) {
@@ -227,6 +239,7 @@ struct TreeSendStage: Stage, ~Copyable {
         cache?.serve(context: &context)
         // Renditions come from the later stages, and end beside this tree.
         if host.hostsRenditions { context.isLingering = true }
+        viewerWait = nil
         if context.isRestarting { leave() }
         guard let driver else { return close(context: &context) }
         guard isAdmitted else {
@@ -242,21 +255,24 @@ struct TreeSendStage: Stage, ~Copyable {
     private mutating func leave() {
         driver = nil
         channel = nil
-        waitDeadline = nil
+        closeDeadline = nil
+        restartDeadline = nil
         entryDeadline = nil
     }
 
     /// Ends the source's own coordinator, once the cache has lingered; true when that is done.
     private mutating func close(context: inout StageContext) -> Bool {
         guard cache?.finish(context: &context) != false else { return false }
-        waitDeadline = context.now + .milliseconds(10)
+        closeDeadline = context.now + .milliseconds(10)
         context.isLingering = true
         return !host.hostsRenditions && host.close()
     }
 
     /// When the node, repair or a child wants something.
     var nextDeadline: Instant? {
-        earliest(earliest(waitDeadline, entryDeadline), earliest(driver?.nextDeadline, cache?.deadline))
+        let own = earliest(
+            earliest(closeDeadline, viewerWait?.deadline), earliest(entryDeadline, restartDeadline))
+        return earliest(own, earliest(driver?.nextDeadline, cache?.deadline))
     }
     /// The coordinator and the neighbours.
     var pollDescriptor: Int32 { poller.peek { $0.number } ?? -1 }
