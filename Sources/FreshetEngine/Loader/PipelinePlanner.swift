@@ -166,6 +166,9 @@ struct PipelinePlanner {
                     at: argument.location)
             }
             if parameter.traits.contains(.secret) { SafeText.learn(secret: argument.text) }
+            if !parameter.traits.isDisjoint(with: [.source, .destination]) {
+                FFmpegURL.maskStreamKey(of: argument.text)
+            }
             do { _ = try ParameterReader.read(argument.text, as: parameter, of: node.name) } catch {
                 throw PipelineError(error, at: argument.location)
             }

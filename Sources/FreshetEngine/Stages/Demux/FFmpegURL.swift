@@ -7,8 +7,12 @@ enum FFmpegURL {
     /// Refuses an SRT or RTMP URL with an option that this FFmpeg would ignore. An RTMP URL's key is masked from now on.
     static func check(_ url: String) throws(StageError) {
         try FFmpegURLOptions.check(url, hasGenericParser: FFmpegVersion.hasGenericURLParser)
-        // The last part of an RTMP path is the stream key. The query is part of it.
-        guard let parts = try? URLParts(url), parts.scheme?.hasPrefix("rtmp") == true,
+        maskStreamKey(of: url)
+    }
+
+    /// The last part of an RTMP path is the stream key. The query is part of it.
+    static func maskStreamKey(of url: String) {
+        guard url.prefix(4).lowercased() == "rtmp", let parts = try? URLParts(url), parts.scheme != nil,
             let slash = parts.path.lastIndex(of: "/")
         else { return }
         SafeText.learn(secret: String(parts.path[slash...].dropFirst()))
