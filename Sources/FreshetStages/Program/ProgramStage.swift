@@ -16,6 +16,7 @@ package struct ProgramStage: Stage, ~Copyable {
                 "multicast-receive url=udp://239.77.1.1:5004 ! depacketize ! program streams=p:2 ! stdout")
     }
 
+    private let specifier: String
     private var filter: ProgramFilter
     private var datagram = DatagramBuilder()
     /// How much of the first input packet has been read.
@@ -26,6 +27,7 @@ package struct ProgramStage: Stage, ~Copyable {
         guard let number = ProgramFilter.number(in: text) else {
             throw .usage("program: streams must be one program, such as p:2, not '\(text)'")
         }
+        specifier = text
         filter = ProgramFilter(number: number)
     }
 
@@ -65,7 +67,11 @@ package struct ProgramStage: Stage, ~Copyable {
         throws(StageError)
         -> Bool
     {
-        datagram.send(into: &output)
+        // An input that was handed over has not passed this stage.
+        if !context.isStopping, context.handover?.input == nil, let alternatives = filter.alternatives {
+            throw .failure("the stream has ended without '\(specifier)'; \(alternatives)")
+        }
+        return datagram.send(into: &output)
     }
 
     package var nextDeadline: Instant? { datagram.deadline }

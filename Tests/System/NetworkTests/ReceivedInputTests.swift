@@ -92,6 +92,32 @@ import Testing
         #expect(scratch.bytes("out.ts") == scratch.bytes("in.ts"))
     }
 
+    @Test(.rerunAfterStall) func `a relay's tree has the beginning of a restarted source`() async throws {
+        let input = Place.group()
+        let relay = try Running(Freshet.path, ["relay", input.url(), "--stay"] + tree)
+        let url = try await relay.joinURLs()[0]
+        let viewer = try Freshet.start("record", url, recording, "--latency", "1s")
+        try await waitForViewer(try Freshet.start("top", url, "--once", "--json"))
+        for _ in 1...2 { try await succeed(try Freshet.start("send", clip, "--to", input.url())) }
+        relay.signal(SIGINT)
+        try await succeed(relay, viewer)
+        let sent = scratch.bytes("in.ts")
+        timing { #expect(scratch.bytes("out.ts") == sent + sent, "\(viewer.errors)") }
+    }
+
+    @Test(arguments: [(false, "without 'p:9'"), (true, "use freshet relay")])
+    func `send fails without its program, or with an encrypted stream`(isEncrypted: Bool, expected: String)
+        async throws
+    {
+        let keys = try await StreamKeys()
+        let input = Place.local()
+        let (send, _) = try await start(input.url(), at: input, ["--streams", "p:9"])
+        let options = isEncrypted ? ["--sign", keys.key, "--encrypt", keys.secret] : []
+        try await succeed(try Running(Freshet.path, ["send", clip, "--to", input.url()] + options))
+        let outcome = try await send.end()
+        #expect(outcome.status == 1 && outcome.errors.contains(expected), "\(outcome) \(keys.signer)")
+    }
+
     @Test(arguments: [("v:0", 0), ("p:1", 1), ("all", 1)])
     func `send selects tracks and a duration`(streams: String, audioCount: Int) async throws {
         let input = Place.group()
@@ -165,7 +191,8 @@ import Testing
             "-re -f lavfi -i sine=d=60 " + encoding.replacing("PORT", with: "\(input.port)"))
         if encoding.contains("@") { try await input.isHeard(by: source) }
         let (send, recorder) = try await start(
-            url.replacing("PORT", with: "\(input.port)"), at: nil, ["--stats", scratch.file("stats")])
+            url.replacing("PORT", with: "\(input.port)"), at: nil,
+            ["--stats", scratch.file("stats"), "--streams", encoding.contains("mpegts") ? "p:1" : "a:0"])
         try await wait(for: "audio: \(send.errors) \(source.errors)", within: 50) {
             fileSize(recording) > 30_000
         }

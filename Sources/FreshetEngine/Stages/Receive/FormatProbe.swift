@@ -16,8 +16,8 @@ struct FormatProbe {
         case other(String)
     }
 
-    /// Without an SDP file, FFmpeg knows only the static payload types (RFC 3551 §6).
-    private static let lastStaticPayloadType: UInt8 = 34
+    /// RTCP on the media port looks like RTP with these payload types (RFC 5761 §4).
+    private static let rtcpTypes: ClosedRange<UInt8> = 64...95
 
     let url: StreamURL
     private var buffer = [UInt8](repeating: 0, count: 65_536)
@@ -49,7 +49,10 @@ struct FormatProbe {
         if let header, header.hasTransportStreamType {
             let payload = bytes.extracting(droppingFirst: header.headerByteCount)
             let isSynced = !payload.isEmpty && payload.uint8(at: 0) == TSPacket.syncByte
-            if isSynced || header.payloadType == RTPHeader.transportStreamPayloadType {
+            // An encrypted payload shows nothing.
+            if isSynced || header.payloadType == RTPHeader.transportStreamPayloadType
+                || TSStride(ofWhole: payload) != nil || SignatureExtension(parsing: bytes) != nil
+            {
                 return .transportStream
             }
         }
@@ -57,7 +60,7 @@ struct FormatProbe {
         if TSStride(ofRaw: bytes) != nil { return .transportStream }
         // A container may have its header in the first datagram alone. If that was a stray, MPEG-TS after it is still read.
         if url.scheme == .udp { return .other("not MPEG-TS") }
-        guard let header, url.scheme == .rtp, header.payloadType <= FormatProbe.lastStaticPayloadType,
+        guard let header, url.scheme == .rtp, !FormatProbe.rtcpTypes.contains(header.payloadType),
             exchange(&lastSSRC, with: header.ssrc) == header.ssrc
         else { return .undecided }
         return .other("RTP of payload type \(header.payloadType)")

@@ -26,13 +26,15 @@ struct FormatProbeTests {
 
     @Test func `stray packets do not take an RTP input from the receiver`() throws {
         let found = try verdicts(
-            "rtp", [1, 2, 3], rtp(type: 0) + [1], rtp(type: 0, ssrc: 4) + [1], rtp(type: 96, ssrc: 4) + [1])
+            "rtp", [1, 2, 3], rtp(type: 0) + [1], rtp(type: 0, ssrc: 4) + [1], rtp(type: 200, ssrc: 4) + [1])
         #expect(found.allSatisfy { $0 == .undecided })
     }
 
     @Test func `other formats are named`() throws {
         let audio = rtp(type: 14) + [1]
         #expect(try verdicts("rtp", audio, audio) == [.undecided, .other("RTP of payload type 14")])
+        let video = rtp(type: 96) + [1]
+        #expect(try verdicts("rtp", video, video).last == .other("RTP of payload type 96"))
         #expect(try verdicts("udp", Array("FLV".utf8)) == [.other("not MPEG-TS")])
         #expect(try verdicts("rist", [0, 0, 0x88, 0xB5, 0]) == [.other("RIST Main Profile")])
     }
