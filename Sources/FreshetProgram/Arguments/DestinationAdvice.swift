@@ -6,7 +6,9 @@ enum DestinationAdvice {
     /// `error` with that command line as its remedy, if it is about a destination in `arguments`.
     static func adding(to error: PipelineError, _ arguments: Arguments) -> PipelineError {
         let sources = arguments.texts("input") + arguments.texts("source")
-        guard error.kind == .usage, sources.count == 1 else { return error }
+        // Only send reads several inputs, or one whose format must be named.
+        let namesFormat = arguments.text("input") != nil && arguments.text("format") != nil
+        guard error.kind == .usage, sources.count == 1, !namesFormat else { return error }
         func words(_ text: String) -> String { " " + text.lowercased().replacing("'", with: " ") + " " }
         for destination in ["to", "out", "output"].flatMap(arguments.texts) {
             guard words(error.message).contains(words(destination)),
@@ -14,7 +16,9 @@ enum DestinationAdvice {
             else { continue }
             let line = ["freshet", commands[0], sources[0]] + option + [destination]
             let reason = error.message.split(separator: "; ").first ?? ""
-            return .usage("\(reason); use: " + line.map(ShellWord.quotedIfNeeded).joined(separator: " "))
+            let lead =
+                arguments.given.count { $0.name != "dry-run" } > 2 ? "add your other options to" : "use"
+            return .usage("\(reason); \(lead): " + line.map(ShellWord.quotedIfNeeded).joined(separator: " "))
         }
         return error
     }
@@ -24,8 +28,11 @@ enum DestinationAdvice {
         if URLParts.Schemes.datagram.contains(destination) || URLParts.isPushed(destination) {
             return (["relay", "send", "watch"], ["--to"])
         }
+        let hasPath = (try? URLParts(destination))?.path.isEmpty == false
         switch URLParts.scheme(of: destination) {
         case "freshet": return (["relay", "send"], ["--to"])
+        case "http" where hasPath, "https" where hasPath: return nil
+        case nil where destination.lowercased().hasSuffix(".m3u8"): return nil
         case "http": return (["watch"], ["--out"])
         case "https": return (["watch"], ["--tls-certificate", "FILE", "--tls-key", "FILE", "--out"])
         case nil where destination == "-": return (["watch"], ["--out"])

@@ -8,8 +8,13 @@ struct PipelineWords {
     let rest: [String]
 
     /// Splits `words`, of which there is at least one. A pipeline without quotes ends at the first option.
-    init(_ words: [String]) {
+    init(_ words: [String]) throws(PipelineError) {
         let chain = words.prefix { !$0.hasPrefix("--") && $0 != "-h" }
+        if words.dropFirst(chain.count).contains("!"), !TextFile.exists(words[0]) {
+            throw .usage(
+                "\(words[chain.count]) must come after the last stage; a stage's own parameter is written name=value"
+            )
+        }
         let evidence = [chain.contains("!"), StageRegistry()[words[0]] != nil, !TextFile.exists(words[0])]
         // Any one sign may be missing: a stage may stand alone, be misspelt, or have the name of a file.
         let isUnquoted = evidence.count { $0 } >= 2

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import FreshetStages
 
 /// A pipeline as a command: its parameters are the options. `send`, `watch`, `record` and `relay` are such commands, and
 /// `run` and `check` make one of a file.
@@ -107,7 +108,12 @@ struct PipelineCommand {
         }
         if isBuiltIn { try Suggestions(arguments.syntax).checkSources(arguments) }
         do { return try run(arguments, options: options) } catch {
-            throw isBuiltIn ? DestinationAdvice.adding(to: error, arguments) : error
+            guard isBuiltIn else { throw error }
+            if error.message == DepacketizeStage.missingSecret.message, !parameterNames.contains("secret") {
+                throw PipelineError(
+                    .failure, "the stream is encrypted; use freshet relay, which forwards it as it is")
+            }
+            throw DestinationAdvice.adding(to: error, arguments)
         }
     }
 

@@ -49,10 +49,11 @@ extension Command {
             throw .usage("\(name) needs the pipeline first: \(syntax().usages[0])")
         }
         self.init(name: name, syntax: syntax) { words throws(PipelineError) in
-            guard let first = words.first, !first.hasPrefix("--"), first != "-h" else {
+            guard let first = words.first, !first.hasPrefix("--") && first != "-h" || words.contains("!")
+            else {
                 return try withoutPipeline.run(words)
             }
-            let pipeline = PipelineWords(words)
+            let pipeline = try PipelineWords(words)
             let target = pipeline.target
             let invocation = "\(name) \(TextFile.exists(target) ? target : "PIPELINE")"
             return try body(try PipelineCommand.load(target), pipeline.rest, invocation)

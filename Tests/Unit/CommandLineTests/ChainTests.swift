@@ -41,7 +41,8 @@ struct ChainTests {
     }
 
     @Test func `a dry run masks a token, and the mask is not taken for one`() async throws {
-        let shown = try await dryRun("send \(clip) --name a --listen 127.0.0.1:0 --token sesame")
+        let shown = try await dryRun(
+            "send \(clip) --name a --listen 127.0.0.1:0 --token sesame --to rtmp://127.0.0.1:9/live/sesame2")
         #expect(!shown.output.contains("sesame") && shown.errors.contains("masked"), "\(shown)")
         let refused = try await Freshet.run("run", shown.output)
         #expect(refused.status == 2 && refused.errors.contains("stands for a secret"), "\(refused)")
@@ -51,6 +52,9 @@ struct ChainTests {
         ("send rtp://239.77.1.1:5004?interfce=lo --name a", "did you mean interface"),
         ("send rtp://239.77.1.1:5004 --name a --loop", "is live"),
         ("send a.ts freshet://127.0.0.1:9/a --name a", "must be the only input"),
+        ("send a.mp4 --to b.ts --duration 1", "; add your other options to: freshet record a.mp4 b.ts"),
+        ("run demux --input a.ts ! stdout", "--input must come after the last stage"),
+        ("run --quiet demux input=a.ts ! stdout", "--quiet must come after the last stage"),
         ("watch sap:News", "does not listen"),
         ("send a.mp4 --to b.ts", "; use: freshet record a.mp4 b.ts"),
         ("record a;b.ts RTP://239.77.1.1:5004", "; use: freshet relay 'a;b.ts' --to RTP://239.77.1.1:5004"),
