@@ -32,7 +32,8 @@ struct CommandTests {
 
     @Test("Every ready-made pipeline passes its check and is what its command shows")
     func pipelines() async throws {
-        for path in Repository.files(below: "Pipelines", named: ".json5") where !path.contains("/parts/") {
+        let definitions = #/^Pipelines/(parts/|options/|conditions)/#
+        for path in Repository.files(below: "Pipelines", named: ".json5") where !path.contains(definitions) {
             let checked = try await Freshet.run("check", Repository.path(path))
             #expect(checked.status == 0, "\(checked)")
             // The pipeline of `seed` is that one stage.

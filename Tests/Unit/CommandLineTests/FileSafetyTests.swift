@@ -62,7 +62,7 @@ struct FileSafetyTests {
             ("run 'demux input=in.ts ! record output=old.ts no-overwrite=true'", "exists"),
             ("run 'demux input=in.ts ! file path=old.ts no-overwrite=true'", "exists"),
             (
-                "run 'demux input=in.ts ! packetize ! udp-send to=rtp://127.0.0.1:9 sdp=old.ts no-overwrite=true'",
+                "run 'demux input=in.ts ! packetize ! pace ! udp-send to=rtp://127.0.0.1:9 sdp=old.ts no-overwrite=true'",
                 "exists"
             ),
         ])

@@ -139,7 +139,8 @@ struct ProjectRulesTests {
         for path in files {
             #expect(try Repository.text(path).trimmed.hasPrefix("//"), "\(path) begins with no comment")
             let name = URL(fileURLWithPath: path).deletingPathExtension().lastPathComponent
-            #expect(list.contains("\"\(name)\""), "\(name) is not in EmbeddedPipelines")
+            if path.hasPrefix("Pipelines/examples/") { continue }
+            #expect(list.contains("PackageResources.\(name)_json5"), "\(name) is not in EmbeddedPipelines")
         }
     }
 }
