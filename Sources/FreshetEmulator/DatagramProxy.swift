@@ -37,7 +37,7 @@ final class DatagramProxy {
     private var conversations: [Conversation: Int] = [:]
     private var proxies: [Proxy] = []
     private let links: EmulatedLinks
-    /// Called with the place and the descriptor of a socket that is new, to be watched.
+    /// Called with the index and the descriptor of a socket that is new, to be watched.
     var onSocket: (Int, Int32) throws(SystemCallError) -> Void = { _, _ in }
     private static let socketLimit = 1024
     /// A sender that is silent for so long may lose its socket to a new one.
@@ -99,7 +99,7 @@ final class DatagramProxy {
                 proxy: proxies.count - 1, target: target, client: nil, listener: slot, lastUse: .zero))
     }
 
-    /// The sockets there are now, each with its place.
+    /// The sockets there are now, each with its index.
     func visitSockets(_ body: (Int, Int32) throws(SystemCallError) -> Void) throws(SystemCallError) {
         for slot in outlets.indices where !sockets.isEmpty(slot) {
             try body(slot, sockets.withElement(slot) { $0.number } ?? -1)
@@ -145,7 +145,7 @@ final class DatagramProxy {
         links.noteExit(exit, byteCount: byteCount, isError: isError, now: now)
     }
 
-    /// The place of the socket for what `client` sends to `listener`; `nil` when there are too many.
+    /// The index of the socket for what `client` sends to `listener`; `nil` when there are too many.
     private func conversation(_ listener: Int, _ client: SocketAddress, _ now: Instant) -> Int? {
         let key = Conversation(listener: listener, client: client)
         if let slot = conversations[key] {

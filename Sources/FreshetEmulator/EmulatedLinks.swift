@@ -28,9 +28,9 @@ struct LinkTally {
     var mostLate = Nanoseconds.zero
     fileprivate var isLosing = false
 
-    mutating func noteLateness(_ span: Nanoseconds) {
-        mostLate = max(mostLate, span)
-        lateness[min(lateness.count - 1, max(0, Int(span.count / 20_000)))] += 1
+    mutating func noteLateness(_ duration: Nanoseconds) {
+        mostLate = max(mostLate, duration)
+        lateness[min(lateness.count - 1, max(0, Int(duration.count / 20_000)))] += 1
     }
 
     /// The microseconds that `part` of `whole` packets were not later than.

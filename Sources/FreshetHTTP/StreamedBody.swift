@@ -28,8 +28,8 @@ struct StreamedBody {
             return piece
         }
         if end > start {
-            for place in (0..<Self.digitCount).reversed() {
-                let digit = UInt8((end - start) >> (4 * place) & 15)
+            for digitIndex in (0..<Self.digitCount).reversed() {
+                let digit = UInt8((end - start) >> (4 * digitIndex) & 15)
                 output.append(
                     integer: digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
             }

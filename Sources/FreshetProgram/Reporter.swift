@@ -66,8 +66,8 @@ struct Reporter {
 
     private mutating func bitRate(_ totals: RunTotals, _ now: Instant) -> Int {
         defer { last = (now, totals.byteCount) }
-        let span = max(1, (now - last.at).count)
-        return Int(Int128(totals.byteCount - last.byteCount) * 8_000_000_000 / Int128(span))
+        let duration = max(1, (now - last.at).count)
+        return Int(Int128(totals.byteCount - last.byteCount) * 8_000_000_000 / Int128(duration))
     }
 
     private mutating func show(_ events: [StageEventReport]) {

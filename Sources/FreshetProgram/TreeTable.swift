@@ -164,11 +164,11 @@ struct TreeTable {
     private static func addCaches(of page: JSONValue, to members: [JSONValue]) -> [JSONValue] {
         guard case .array(let caches)? = page["caches"] else { return members }
         var rows = members
-        var places: [Int64?: Int] = [:]
-        for (index, member) in members.enumerated() { places[integer(member["member"])] = index }
+        var rowIndices: [Int64?: Int] = [:]
+        for (index, member) in members.enumerated() { rowIndices[integer(member["member"])] = index }
         for cache in caches {
             let entry = JSONMember(name: "cache", value: cache)
-            if let index = places[integer(cache["member"])], case .object(let fields) = rows[index] {
+            if let index = rowIndices[integer(cache["member"])], case .object(let fields) = rows[index] {
                 rows[index] = .object(fields + [entry])
             } else if cache["serves"] == .boolean(true) || count(cache["fetched"]) != nil {
                 let role = cache["serves"] == .boolean(true) ? "cache" : "tcp"
@@ -251,7 +251,7 @@ struct TreeTable {
 
     /// Its report on the first stripe.
     private static func stripeReport(_ member: JSONValue) -> JSONValue? {
-        if case .array(let places)? = member["places"] { return places.first }
+        if case .array(let stripes)? = member["places"] { return stripes.first }
         return nil
     }
 

@@ -52,9 +52,9 @@ struct PageConduct {
 
     /// It is at fault as a child, or does not answer. It stays on the gateway for a while, and returns as a leaf.
     mutating func suspend(at now: Instant) {
-        let span = suspension(.seconds(2), at: now)
-        absenceDeadline = now + span
-        leafDeadline = max(leafDeadline ?? now, now + span + .seconds(10))
+        let duration = suspension(.seconds(2), at: now)
+        absenceDeadline = now + duration
+        leafDeadline = max(leafDeadline ?? now, now + duration + .seconds(10))
     }
 
     /// It is frozen or cut off. It stays out of the trees until its next report, and returns as a leaf.

@@ -44,12 +44,12 @@ struct Buckets {
         return buckets[key].count - 1
     }
 
-    /// Takes out the member at `place`; gives who stands there now, if anybody.
-    mutating func remove(at place: Int, from key: Int) -> Int? {
+    /// Takes out the member at `index`; gives who stands there now, if anybody.
+    mutating func remove(at index: Int, from key: Int) -> Int? {
         let last = buckets[key].removeLast()
         if key % Buckets.rowCount < Buckets.cellCount { offerCount[key / Buckets.rowCount] -= 1 }
-        if place == buckets[key].count { return nil }
-        buckets[key][place] = last
+        if index == buckets[key].count { return nil }
+        buckets[key][index] = last
         return Int(last)
     }
 

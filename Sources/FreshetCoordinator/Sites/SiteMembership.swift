@@ -96,14 +96,14 @@ enum SiteMembership {
         }
         guard let site = tree.site(of: member) else { return }
         if tree.entry(above: member, 0) == member { tree.sites.requestReview(of: site, now: tree.now) }
-        guard let place = report.stripeReports.first,
-            let parent = tree.members.index(of: place.parent), tree.members.shareSite(parent, member)
+        guard let stripeReport = report.stripeReports.first,
+            let parent = tree.members.index(of: stripeReport.parent), tree.members.shareSite(parent, member)
         else { return }
         if report.delivery.kilobits > 0 { tree.members[member].site.failingSince = nil }
-        if place.roundTripMicroseconds > distantRoundTrip, !tree.sites[site].id.isNamed {
+        if stripeReport.roundTripMicroseconds > distantRoundTrip, !tree.sites[site].id.isNamed {
             return noteDistance(of: member, from: parent, site, in: &tree)
         }
-        if place.roundTripMicroseconds > 0 { tree.sites[site].distantCount = 0 }
+        if stripeReport.roundTripMicroseconds > 0 { tree.sites[site].distantCount = 0 }
         tree.members[member].site.wasDistant = false
         tree.members[member].site.hasPeered = true
         tree.members[parent].site.hasPeered = true

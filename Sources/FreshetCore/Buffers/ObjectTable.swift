@@ -21,7 +21,7 @@ public struct ObjectTable<Object: AnyObject>: ~Copyable {
         storage.deallocate()
     }
 
-    /// The places of the objects.
+    /// The slots of the objects.
     @inlinable public var indices: Range<Int> { 0..<count }
 
     /// Gives `body` the object at `index`, which it must not keep.

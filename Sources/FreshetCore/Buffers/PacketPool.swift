@@ -128,10 +128,10 @@ public final class PacketPool {
     /// The next slot that was never used, ready to be.
     @usableFromInline func touchNext() -> UnsafeMutablePointer<SlotHeader>? {
         if state.pointee.untouchedIndex == slotCount { return nil }
-        let place = untouched
+        let pointer = untouched
         untouched += stride
         state.pointee.untouchedIndex += 1
-        let slot = place.bindMemory(to: SlotHeader.self, capacity: 1)
+        let slot = pointer.bindMemory(to: SlotHeader.self, capacity: 1)
         slot.initialize(to: SlotHeader(pool: Unmanaged.passUnretained(self)))
         return slot
     }

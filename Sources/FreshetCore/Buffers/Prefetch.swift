@@ -18,10 +18,11 @@ public enum Prefetch {
         cprefetch_line(start + (byteCount &- 1))
     }
 
-    /// Asks for the value at `place`, or for its first `byteCount` bytes.
+    /// Asks for the value at `pointer`, or for its first `byteCount` bytes.
     @inlinable @inline(__always)
-    public static func value<Value: ~Copyable>(at place: UnsafeMutablePointer<Value>, byteCount: Int = .max) {
-        bytes(at: UnsafeRawPointer(place), byteCount: min(byteCount, MemoryLayout<Value>.size))
+    public static func value<Value: ~Copyable>(at pointer: UnsafeMutablePointer<Value>, byteCount: Int = .max)
+    {
+        bytes(at: UnsafeRawPointer(pointer), byteCount: min(byteCount, MemoryLayout<Value>.size))
     }
 }
 
@@ -50,13 +51,13 @@ extension Packet {
 }
 
 extension FixedSlots where Element: ~Copyable {
-    /// Asks for place `index` (``Prefetch``).
+    /// Prefetches the element at `index` (``Prefetch``).
     @inlinable @inline(__always)
     public func prefetch(_ index: Int) { Prefetch.value(at: storage + index) }
 }
 
 extension FixedRing where Element: ~Copyable {
-    /// Asks for the first `byteCount` bytes of the element `offset` places behind the front (``Prefetch``).
+    /// Asks for the first `byteCount` bytes of the element `offset` positions behind the front (``Prefetch``).
     @inlinable @inline(__always)
     public func prefetch(_ offset: Int, byteCount: Int) {
         Prefetch.value(at: storage + wrapped(head &+ offset), byteCount: byteCount)

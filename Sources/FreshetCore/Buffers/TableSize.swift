@@ -1,5 +1,5 @@
 extension Int {
-    /// This number of places, rounded up to a power of two, so that a mask finds a number's place; `least`, a power of two
+    /// This number of slots, rounded up to a power of two, so that a mask finds a number's slot; `least`, a power of two
     /// itself, at least.
     public func roundedUpToPowerOfTwo(atLeast least: Int = 1) -> Int {
         var size = least

@@ -19,7 +19,7 @@ public enum ParameterReader {
     /// True when `text`, which was refused, is written as a span is.
     private static func isTooLong(_ text: String, _ kind: StageParameter.Kind) -> Bool {
         switch kind {
-        case .duration, .latency, .seconds: nanoseconds(text, bare: 1) != nil
+        case .duration, .latency, .seconds: nanoseconds(text, defaultUnit: 1) != nil
         default: false
         }
     }
@@ -40,7 +40,7 @@ public enum ParameterReader {
         case .latency:
             return text == "auto" ? .text(text) : duration(text).map { .duration($0) }
         case .seconds:
-            return span(text, bare: 1_000_000_000, limit: longestSeconds).map { .duration($0) }
+            return duration(text, defaultUnit: 1_000_000_000, limit: longestSeconds).map { .duration($0) }
         case .bitRate:
             return bitRate(text).map { .bitRate($0) }
         case .ratio:
@@ -125,18 +125,22 @@ public enum ParameterReader {
 
     /// A span from text such as `200` (milliseconds), `1.5s`, `40us` or `1:30:00`; `nil` when it is none, or
     /// longer than ``longestSpan``.
-    public static func duration(_ text: String) -> Nanoseconds? { span(text, bare: 1_000_000) }
+    public static func duration(_ text: String) -> Nanoseconds? { duration(text, defaultUnit: 1_000_000) }
 
     /// The same, but a bare number is seconds.
-    package static func seconds(_ text: String) -> Nanoseconds? { span(text, bare: 1_000_000_000) }
+    package static func seconds(_ text: String) -> Nanoseconds? { duration(text, defaultUnit: 1_000_000_000) }
 
-    private static func span(_ text: String, bare: Int, limit: Nanoseconds = longestSpan) -> Nanoseconds? {
-        guard let count = nanoseconds(text, bare: bare), count <= limit.count else { return nil }
+    private static func duration(_ text: String, defaultUnit: Int, limit: Nanoseconds = longestSpan)
+        -> Nanoseconds?
+    {
+        guard let count = nanoseconds(text, defaultUnit: defaultUnit), count <= limit.count else {
+            return nil
+        }
         return Nanoseconds(Int64(count))
     }
 
-    private static func nanoseconds(_ text: String, bare: Int) -> Int? {
-        decimal(text[...], scale: bare) ?? sumOfUnits(text) ?? clock(text)
+    private static func nanoseconds(_ text: String, defaultUnit: Int) -> Int? {
+        decimal(text[...], scale: defaultUnit) ?? sumOfUnits(text) ?? clock(text)
     }
 
     /// Nanoseconds of `HOURS:MM:SS`, with any fraction of a second. `1:30` is none: it is minutes to FFmpeg, and hours to

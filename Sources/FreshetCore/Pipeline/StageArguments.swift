@@ -95,13 +95,13 @@ public struct StageArguments: Sendable {
     /// The span of a duration parameter; `nil` when left out.
     public func duration(_ name: String) -> Nanoseconds? {
         guard let value = value(name) else { return nil }
-        guard case .duration(let span) = value else { preconditionFailure("\(name) is not a duration") }
-        return span
+        guard case .duration(let interval) = value else { preconditionFailure("\(name) is not a duration") }
+        return interval
     }
 
     /// The span of a latency parameter; `nil` when it is to fit itself to the link, or was left out.
     public func latency(_ name: String) -> Nanoseconds? {
-        if case .duration(let span) = value(name) { return span }
+        if case .duration(let duration) = value(name) { return duration }
         return nil
     }
 

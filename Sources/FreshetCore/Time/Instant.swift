@@ -55,13 +55,13 @@ public struct Instant: Comparable, Hashable, Sendable {
 
     /// Orders instants by time.
     @inlinable public static func < (a: Instant, b: Instant) -> Bool { a.nanoseconds < b.nanoseconds }
-    /// The instant `span` later.
-    @inlinable public static func + (a: Instant, span: Nanoseconds) -> Instant {
-        .init(nanoseconds: a.nanoseconds &+ span.count)
+    /// The instant `duration` later.
+    @inlinable public static func + (a: Instant, duration: Nanoseconds) -> Instant {
+        .init(nanoseconds: a.nanoseconds &+ duration.count)
     }
-    /// The instant `span` earlier.
-    @inlinable public static func - (a: Instant, span: Nanoseconds) -> Instant {
-        .init(nanoseconds: a.nanoseconds &- span.count)
+    /// The instant `duration` earlier.
+    @inlinable public static func - (a: Instant, duration: Nanoseconds) -> Instant {
+        .init(nanoseconds: a.nanoseconds &- duration.count)
     }
     /// The span from `b` to `a`.
     @inlinable public static func - (a: Instant, b: Instant) -> Nanoseconds {

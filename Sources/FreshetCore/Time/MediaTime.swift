@@ -12,8 +12,8 @@ public struct MediaTime: Comparable, Hashable, Sendable {
     /// The time given in ticks of 90 kHz (PTS, DTS, RTP timestamps of MPEG-TS).
     @inlinable public init(ticks90k: Int64) { self.ticks = ticks90k &* 300 }
 
-    /// The time `span` after the stream's zero.
-    package init(_ span: Nanoseconds) { self = MediaTime(ticks: 0).advanced(by: span) }
+    /// The time `duration` after the stream's zero.
+    package init(_ duration: Nanoseconds) { self = MediaTime(ticks: 0).advanced(by: duration) }
 
     /// This time on a clock that began at the stream's zero, for meters that take instants.
     @inlinable package var asInstant: Instant { .zero + since(MediaTime(ticks: 0)) }
@@ -38,10 +38,12 @@ public struct MediaTime: Comparable, Hashable, Sendable {
         return Nanoseconds(Int64(truncatingIfNeeded: product / 27))
     }
 
-    /// This time moved by `span` at the nominal clock rate.
-    @inlinable public func advanced(by span: Nanoseconds) -> MediaTime {
-        if span.count.magnitude < 1 << 58 { return MediaTime(ticks: ticks &+ span.count &* 27 / 1000) }
-        let product = Int128(span.count) * 27
+    /// This time moved by `duration` at the nominal clock rate.
+    @inlinable public func advanced(by duration: Nanoseconds) -> MediaTime {
+        if duration.count.magnitude < 1 << 58 {
+            return MediaTime(ticks: ticks &+ duration.count &* 27 / 1000)
+        }
+        let product = Int128(duration.count) * 27
         return MediaTime(ticks: ticks &+ Int64(truncatingIfNeeded: product / 1000))
     }
 }

@@ -81,16 +81,16 @@ public final class Engine {
         }
     }
 
-    /// Does what is due, waiting at most `span` for it. Only with `inline`.
-    public func turn(upTo span: Nanoseconds) {
-        let limit = MonotonicClock.now + span
+    /// Does what is due, waiting at most `duration` for it. Only with `inline`.
+    public func turn(upTo duration: Nanoseconds) {
+        let limit = MonotonicClock.now + duration
         for loop in loops where !loop.isFinished {
             scope.run { loop.turn(until: loops.count == 1 ? limit : MonotonicClock.now) }
         }
     }
 
-    private func wait(upTo span: Nanoseconds) {
-        let limit = MonotonicClock.now + span
+    private func wait(upTo duration: Nanoseconds) {
+        let limit = MonotonicClock.now + duration
         if options.threads == .inline {
             scope.run {
                 while !isFinished && MonotonicClock.now < limit && !hasControlWork() {

@@ -7,7 +7,8 @@ package enum EventText {
         switch event {
         case .sourceChanged(let source): "the source is now \(source)"
         case .secondSource(let source): "another source sends here and is ignored: \(source)"
-        case .silent(let span): "waiting for the stream: nothing has come for \(span.count / 1_000_000_000) s"
+        case .silent(let duration):
+            "waiting for the stream: nothing has come for \(duration.count / 1_000_000_000) s"
         case .resumed: "receiving"
         case .clockJump: "the stream's clock jumped"
         case .endOfStream: "the source has ended the stream"

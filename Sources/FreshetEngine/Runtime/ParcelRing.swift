@@ -102,7 +102,7 @@ final class ParcelRing: @unchecked Sendable {
         // Memory is touched when an entry is first used.
         if index < capacity {
             guard let empty = storage.reserve.withdraw() else {
-                preconditionFailure("a place without a slot")
+                preconditionFailure("a ring entry without a slot")
             }
             slot.initialize(to: empty)
         }

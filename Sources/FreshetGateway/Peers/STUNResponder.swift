@@ -7,12 +7,12 @@ package final class STUNResponder: Sendable {
     private let stop: Wakeup
     private let thread: LoopThread
 
-    /// Listens on the UDP `port` of the HTTP server at `place`.
-    package init(beside place: ListenAddress, port: Int) throws(StageError) {
+    /// Listens on the UDP `port` of the HTTP server at `endpoint`.
+    package init(beside endpoint: ListenAddress, port: Int) throws(StageError) {
         let (server, stop): (Server, Wakeup)
         do throws(SystemCallError) {
             stop = try Wakeup()
-            server = try Server(at: place.address, port: UInt16(port), stop: stop)
+            server = try Server(at: endpoint.address, port: UInt16(port), stop: stop)
         } catch {
             throw .failure("\(error.message); without STUN, pages forward only within their own subnet")
         }

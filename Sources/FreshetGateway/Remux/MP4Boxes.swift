@@ -71,12 +71,12 @@ final class MP4Boxes {
     /// The range of the content of each box of `kind` in `range`.
     private static func boxes(_ kind: UInt32, _ span: RawSpan, _ range: Range<Int>) -> [Range<Int>] {
         var found: [Range<Int>] = []
-        var place = range.lowerBound
-        while place + 8 <= range.upperBound {
-            let size = Int(span.uint32(at: place))
-            guard size >= 8, place + size <= range.upperBound else { break }
-            if span.uint32(at: place + 4) == kind { found.append(place + 8..<place + size) }
-            place += size
+        var offset = range.lowerBound
+        while offset + 8 <= range.upperBound {
+            let size = Int(span.uint32(at: offset))
+            guard size >= 8, offset + size <= range.upperBound else { break }
+            if span.uint32(at: offset + 4) == kind { found.append(offset + 8..<offset + size) }
+            offset += size
         }
         return found
     }
@@ -118,16 +118,16 @@ final class MP4Boxes {
     /// The flags of a run's first sample; `nil` when they are the track's own defaults.
     private static func firstFlags(_ span: RawSpan, _ header: Range<Int>, _ run: Range<Int>) -> UInt32? {
         let marks = span.uint32(at: run.lowerBound)
-        var place = run.lowerBound + 8 + (marks & 0x1 != 0 ? 4 : 0)
-        if marks & 0x4 != 0 { return place + 4 <= run.upperBound ? span.uint32(at: place) : nil }
+        var offset = run.lowerBound + 8 + (marks & 0x1 != 0 ? 4 : 0)
+        if marks & 0x4 != 0 { return offset + 4 <= run.upperBound ? span.uint32(at: offset) : nil }
         if marks & 0x400 != 0 {
-            place += (marks & 0x100 != 0 ? 4 : 0) + (marks & 0x200 != 0 ? 4 : 0)
-            return place + 4 <= run.upperBound ? span.uint32(at: place) : nil
+            offset += (marks & 0x100 != 0 ? 4 : 0) + (marks & 0x200 != 0 ? 4 : 0)
+            return offset + 4 <= run.upperBound ? span.uint32(at: offset) : nil
         }
         let defaults = span.uint32(at: header.lowerBound)
         guard defaults & 0x20 != 0 else { return nil }
-        place = header.lowerBound + 8 + (defaults & 0x1 != 0 ? 8 : 0)
-        for mark: UInt32 in [0x2, 0x8, 0x10] where defaults & mark != 0 { place += 4 }
-        return place + 4 <= header.upperBound ? span.uint32(at: place) : nil
+        offset = header.lowerBound + 8 + (defaults & 0x1 != 0 ? 8 : 0)
+        for mark: UInt32 in [0x2, 0x8, 0x10] where defaults & mark != 0 { offset += 4 }
+        return offset + 4 <= header.upperBound ? span.uint32(at: offset) : nil
     }
 }

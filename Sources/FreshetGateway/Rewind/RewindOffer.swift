@@ -72,7 +72,7 @@ package struct RewindOffer: Sendable {
         return Refusal(status: 404, reason: "the recording has nothing \(subject) for this link, \(rest)")
     }
 
-    /// A place in `limit` for the client at `address`, who reads the recording at `time` from the server of `board`.
+    /// A slot in `limit` for the client at `address`, who reads the recording at `time` from the server of `board`.
     func takeSlot(in limit: ClientLimit, at address: SocketAddress, time: Int64, on board: StreamBoard)
         throws(Refusal) -> Slot
     {

@@ -7,21 +7,21 @@ package final class HTTPService: Sendable {
     private let handle: ServerHandle
     private let server: HTTPServer
 
-    /// Serves at `place` from now on. Streams are resumed at most every `writeInterval`. An `https://` address needs a
+    /// Serves at `endpoint` from now on. Streams are resumed at most every `writeInterval`. An `https://` address needs a
     /// `policy` with an identity.
     package init(
-        at place: ListenAddress, policy: HTTPServer.Policy, handle: ServerHandle = ServerHandle(),
+        at endpoint: ListenAddress, policy: HTTPServer.Policy, handle: ServerHandle = ServerHandle(),
         loopCount: Int = 1,
         writeInterval: Nanoseconds = .zero, handler: any HTTPHandler
     ) throws(StageError) {
-        guard place.isSecure == (policy.identity != nil) else {
+        guard endpoint.isSecure == (policy.identity != nil) else {
             throw .usage(
-                "\(place.url(port: place.port)) \(place.isSecure ? "needs a" : "cannot use a") TLS certificate"
+                "\(endpoint.url(port: endpoint.port)) \(endpoint.isSecure ? "needs a" : "cannot use a") TLS certificate"
             )
         }
         do {
             server = try HTTPServer(
-                address: place.address, port: place.port, policy: policy, loopCount: loopCount,
+                address: endpoint.address, port: endpoint.port, policy: policy, loopCount: loopCount,
                 writeInterval: writeInterval, handler: handler)
         } catch {
             let hint =

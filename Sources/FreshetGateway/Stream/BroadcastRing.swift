@@ -127,7 +127,7 @@ package final class BroadcastRing: @unchecked Sendable {
         condition.unlock()
     }
 
-    /// Gives each reader whose place is about to leave the ring the rest of its piece. Readers of one piece share a copy.
+    /// Gives each reader who is about to fall out of the ring the rest of its piece. Readers of a piece share a copy.
     private func saveStartedPieces(before limit: Int64) {
         guard limit > start else { return }
         removeUnusedPins()
@@ -156,7 +156,7 @@ package final class BroadcastRing: @unchecked Sendable {
             needed = (first ?? newest).position
             grow(for: Int(end - needed), since: newest.time)
         }
-        // A reader that has lost its place goes on at the newest start.
+        // A reader that has lost its position goes on at the newest start.
         for pin in pins where pin.position >= start { needed = min(needed, pin.position) }
         store.discard(before: needed)
     }
@@ -172,7 +172,7 @@ package final class BroadcastRing: @unchecked Sendable {
     /// False for a ring that keeps no more than the newest GOP for new readers.
     var hasHistory: Bool { condition.withLock { policy == nil || policy?.history != nil } }
 
-    /// Goes on with another `capacity` and `policy`. Readers keep their places, as far as those still fit.
+    /// Goes on with another `capacity` and `policy`. Readers keep their positions, as far as those still fit.
     func resize(to capacity: Int, policy next: BufferPolicy) {
         condition.withLock {
             let isSuspended = policy?.history != nil && historyShare == nil
@@ -231,15 +231,16 @@ package final class BroadcastRing: @unchecked Sendable {
     /// The bytes that were ever appended.
     var byteCount: Int { condition.withLock { Int(end) } }
 
-    /// Puts the next bytes for `cursor` in `buffer`; waits up to `span` for some.
+    /// Puts the next bytes for `cursor` in `buffer`; waits up to `duration` for some.
     package func read(
-        _ cursor: inout Cursor, into buffer: UnsafeMutableRawBufferPointer, waiting span: Nanoseconds = .zero
+        _ cursor: inout Cursor, into buffer: UnsafeMutableRawBufferPointer,
+        waiting duration: Nanoseconds = .zero
     ) -> Outcome {
         condition.lock()
         defer { condition.unlock() }
         var outcome = Outcome.nothing
         waiterCount += 1
-        condition.wait(timeout: span) {
+        condition.wait(timeout: duration) {
             outcome = next(&cursor, buffer)
             pin(&cursor)
             return outcome != .nothing
@@ -316,7 +317,7 @@ package final class BroadcastRing: @unchecked Sendable {
         return true
     }
 
-    /// Puts a reader who was too slow at the newest start behind its place; false when it must wait for one, or is in
+    /// Puts a reader who was too slow at the newest start behind its position; false when it must wait for one, or is in
     /// the middle of a piece.
     private func resume(_ cursor: inout Cursor) -> Bool {
         if case .marks = joints, cursor.position >= start, !isMark(cursor.position) { return false }

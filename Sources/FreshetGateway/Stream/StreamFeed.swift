@@ -87,26 +87,26 @@ package struct StreamFeed: ~Copyable {
     /// Adds the whole packets at the front of `bytes`, up to the next place that needs a mark. Gives how many bytes it went
     /// over.
     private mutating func takeRun(_ bytes: UnsafeRawBufferPointer) -> Int {
-        var place = 0
-        while place + StreamFeed.size <= bytes.count, bytes[place] == TSPacket.syncByte {
-            let packet = UnsafeRawBufferPointer(rebasing: bytes[place..<place + StreamFeed.size])
+        var offset = 0
+        while offset + StreamFeed.size <= bytes.count, bytes[offset] == TSPacket.syncByte {
+            let packet = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + StreamFeed.size])
             if cutter.cutsBefore(packet) {
-                ring.append(UnsafeRawBufferPointer(rebasing: bytes[..<place]))
+                ring.append(UnsafeRawBufferPointer(rebasing: bytes[..<offset]))
                 markStart()
                 look(at: packet)
                 ring.append(packet)
-                return place + StreamFeed.size
+                return offset + StreamFeed.size
             }
             look(at: packet)
             if tableRunByteCount == nil, cutter.isInFrame {
-                let skipped = continuity.skipContinuations(after: place, in: bytes.bytes) * StreamFeed.size
+                let skipped = continuity.skipContinuations(after: offset, in: bytes.bytes) * StreamFeed.size
                 leadingByteCount += StreamFeed.size + skipped
-                place += skipped
+                offset += skipped
             }
-            place += StreamFeed.size
+            offset += StreamFeed.size
         }
-        ring.append(UnsafeRawBufferPointer(rebasing: bytes[..<place]))
-        return place
+        ring.append(UnsafeRawBufferPointer(rebasing: bytes[..<offset]))
+        return offset
     }
 
     private mutating func markStart() {

@@ -70,8 +70,8 @@ struct VideoHeaders {
     /// Reads `frame` up to its first picture data.
     func read(_ frame: UnsafeRawBufferPointer) -> Found {
         var found = Found()
-        var place = 0
-        while let start = nextUnit(in: frame, from: place) {
+        var offset = 0
+        while let start = nextUnit(in: frame, from: offset) {
             let kind = kind(of: frame[start])
             if case .picture(let isIDR) = kind {
                 found.restartsOrder = isIDR
@@ -79,9 +79,9 @@ struct VideoHeaders {
                 found.pictureOffset = start
                 break
             }
-            place = end(ofUnitAt: start, in: frame)
+            offset = end(ofUnitAt: start, in: frame)
             if case .other = kind { continue }
-            var unit = frame[start..<place]
+            var unit = frame[start..<offset]
             let isMPEG2 = codec == AV_CODEC_ID_MPEG1VIDEO || codec == AV_CODEC_ID_MPEG2VIDEO
             // A zero in front of the next start code is padding.
             while !isMPEG2, unit.count > 1, unit.last == 0 { unit = unit.dropLast() }
@@ -100,9 +100,9 @@ struct VideoHeaders {
         return frame[start] == 0xB8 && frame[start + 4] & 0x40 != 0
     }
 
-    private func nextUnit(in frame: UnsafeRawBufferPointer, from place: Int) -> Int? {
-        if lengthByteCount == 0 { return frame.bytes.nextUnit(from: place) }
-        return place + lengthByteCount < frame.count ? place + lengthByteCount : nil
+    private func nextUnit(in frame: UnsafeRawBufferPointer, from offset: Int) -> Int? {
+        if lengthByteCount == 0 { return frame.bytes.nextUnit(from: offset) }
+        return offset + lengthByteCount < frame.count ? offset + lengthByteCount : nil
     }
 
     private func end(ofUnitAt start: Int, in frame: UnsafeRawBufferPointer) -> Int {

@@ -71,9 +71,9 @@ final class InnerPackets: MediaBytes {
     /// True when most of the sync bytes are there: one may be damaged.
     private func isPacket() -> Bool {
         var (wanted, found) = (0, 0)
-        for place in stride(from: start, to: min(end, start + 3 * distance), by: distance) {
+        for offset in stride(from: start, to: min(end, start + 3 * distance), by: distance) {
             wanted += 1
-            if storage[place] == TSPacket.syncByte { found += 1 }
+            if storage[offset] == TSPacket.syncByte { found += 1 }
         }
         return found * 2 >= wanted
     }

@@ -72,7 +72,7 @@ final class InputContainer {
         if !options.isLocal { context.pointee.interrupt_callback = timeout.callback }
         // Frames that a container leaves without a presentation time get the one their order implies.
         context.pointee.flags |= AVFMT_FLAG_GENPTS
-        if let span = options.analyzeMicroseconds { context.pointee.max_analyze_duration = span }
+        if let duration = options.analyzeMicroseconds { context.pointee.max_analyze_duration = duration }
         let nested = NestedInputs(
             ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout)
         self.nested = nested

@@ -105,8 +105,8 @@ public struct MediaInput: ~Copyable {
         isFinite = opened?.isFinite ?? false
     }
 
-    /// Leaves no more than `span` of ``Options/duration``.
-    package func shorten(to span: Nanoseconds) { reader.shorten(to: max(1, span.count / 1000)) }
+    /// Leaves no more than `limit` of ``Options/duration``.
+    package func shorten(to limit: Nanoseconds) { reader.shorten(to: max(1, limit.count / 1000)) }
 
     /// Shows `watch` what is read from now on. Not if the medium has an end or is a list, which would start again.
     package mutating func setWatch(_ watch: TrackWatch) {

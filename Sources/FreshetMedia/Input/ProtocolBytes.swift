@@ -13,9 +13,9 @@ final class ProtocolBytes: MediaBytes {
 
     /// Connects to `url`.
     convenience init(
-        _ ffmpeg: FFmpeg, url: String, options: NamedValues, timeout span: Nanoseconds
+        _ ffmpeg: FFmpeg, url: String, options: NamedValues, timeout duration: Nanoseconds
     ) throws(StageError) {
-        let timeout = SilenceTimeout(span)
+        let timeout = SilenceTimeout(duration)
         var callback = timeout.callback
         // A web server closes a connection that is read at playback speed; FFmpeg then requests the rest. It does so
         // only where the length is known: a stream without one would restart.

@@ -132,24 +132,24 @@ final class StablePIDs: MediaBytes {
             (Int(section[offset]) << 8 | Int(section[offset + 1])) & mask
         }
         let end = section.count - 4
-        var places = [8]
+        var pidOffsets = [8]
         var counts: [UInt8: UInt16] = [:]
         var chosen: [UInt16: UInt16] = [:]
-        var place = 12 + field(10, mask: 0x0FFF)
+        var position = 12 + field(10, mask: 0x0FFF)
         tables.pids = [:]
-        while place + 5 <= end {
-            let ordinal = counts[section[place], default: 0]
-            counts[section[place]] = ordinal + 1
-            let pid = 0x1100 + ordinal * 0x100 + UInt16(section[place])
+        while position + 5 <= end {
+            let ordinal = counts[section[position], default: 0]
+            counts[section[position]] = ordinal + 1
+            let pid = 0x1100 + ordinal * 0x100 + UInt16(section[position])
             guard pid < 0x1F00, pid != tables.mapPID else { return }
-            chosen[UInt16(field(place + 1, mask: 0x1FFF))] = pid
-            places.append(place + 1)
-            place += 5 + field(place + 3, mask: 0x0FFF)
+            chosen[UInt16(field(position + 1, mask: 0x1FFF))] = pid
+            pidOffsets.append(position + 1)
+            position += 5 + field(position + 3, mask: 0x0FFF)
         }
         tables.pids = chosen
-        for place in places {
-            if let pid = tables.pids[UInt16(field(place, mask: 0x1FFF))] {
-                write(pid, to: section, at: place)
+        for position in pidOffsets {
+            if let pid = tables.pids[UInt16(field(position, mask: 0x1FFF))] {
+                write(pid, to: section, at: position)
             }
         }
         section.storeSectionChecksum()

@@ -164,9 +164,9 @@ final class TransportStreamSource {
         }
         context.counters.add(.malformed)
         for count in 1..<max(2, limit) {
-            let place = start + count
-            let next = place + size
-            if place < end, buffer[place] == TSPacket.syncByte,
+            let offset = start + count
+            let next = offset + size
+            if offset < end, buffer[offset] == TSPacket.syncByte,
                 next < end ? buffer[next] == TSPacket.syncByte : next == end || !isAtEnd
             {
                 return count

@@ -82,12 +82,12 @@ struct FFmpeg: @unchecked Sendable {
         time.magnitude < 1 << 60 && calls.av_rescale_q(time, base, .ticks27M).magnitude < 1 << 56
     }
 
-    /// Moves the times of `packet`, which are counted in `base`, by `span`, which is counted in `unit`.
+    /// Moves the times of `packet`, which are counted in `base`, by `duration`, which is counted in `unit`.
     func move(
-        _ packet: UnsafeMutablePointer<AVPacket>, in base: AVRational, by span: Int64, _ unit: AVRational
+        _ packet: UnsafeMutablePointer<AVPacket>, in base: AVRational, by duration: Int64, _ unit: AVRational
     ) {
-        if span == 0 { return }
-        let ticks = calls.av_rescale_q(span, unit, base)
+        if duration == 0 { return }
+        let ticks = calls.av_rescale_q(duration, unit, base)
         if packet.pointee.dts != unknownTimestamp { packet.pointee.dts &+= ticks }
         if packet.pointee.pts != unknownTimestamp { packet.pointee.pts &+= ticks }
     }

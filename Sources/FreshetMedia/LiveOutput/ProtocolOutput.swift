@@ -21,14 +21,14 @@ package final class ProtocolOutput {
         }
     }
 
-    /// Looks up the host of `url` and connects to it, or waits for a caller. Connecting and writing fail after `span`;
+    /// Looks up the host of `url` and connects to it, or waits for a caller. Connecting and writing fail after `duration`;
     /// zero: never. `onWait` is called when FFmpeg first waits for the peer: a listener's port is bound then.
-    package init(url: String, trust: TLSTrust, timeout span: Nanoseconds, onWait: @escaping () -> Void)
+    package init(url: String, trust: TLSTrust, timeout duration: Nanoseconds, onWait: @escaping () -> Void)
         throws(StageError)
     {
         if url.hasPrefix("rtmps:") { try trust.checkFile() }
         ffmpeg = try FFmpeg.load()
-        timeout = SilenceTimeout(span)
+        timeout = SilenceTimeout(duration)
         ProtocolOutput.count.add(1, ordering: .releasing)
         timeout.onFirstPoll = onWait
         var callback = timeout.callback

@@ -89,11 +89,11 @@ struct SilenceFiller {
         return track.ffmpeg.calls.av_rescale_q(frameCount, silence.duration, .microseconds)
     }
 
-    /// The silent frames that are still missing in the `span` after the source's audio.
-    private mutating func fill(_ span: Int64) throws(StageError) -> [Sample] {
+    /// The silent frames that are still missing in the `interval` after the source's audio.
+    private mutating func fill(_ interval: Int64) throws(StageError) -> [Sample] {
         guard let audioEnd, let silence else { return [] }
         var frames: [Sample] = []
-        while duration(of: silentCount + 1) <= span + 1000 {
+        while duration(of: silentCount + 1) <= interval + 1000 {
             let frame = try silence.copy(at: audioEnd + duration(of: silentCount), of: track)
             frame.track = SilenceFiller.trackNumber
             frames.append(frame)

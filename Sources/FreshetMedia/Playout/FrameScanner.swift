@@ -82,21 +82,22 @@ struct FrameScanner {
             let count = (try? bytes.read(into: UnsafeMutableRawBufferPointer(rebasing: buffer[end...]))) ?? 0
             end += count
             isAtEnd = count == 0
-            var place = 0
+            var position = 0
             // A packet is known by the two behind it.
-            while end - place >= (isAtEnd ? TSPacket.byteCount : 3 * distance) {
-                let syncs = stride(from: place, to: min(end, place + 3 * distance), by: distance)
+            while end - position >= (isAtEnd ? TSPacket.byteCount : 3 * distance) {
+                let syncs = stride(from: position, to: min(end, position + 3 * distance), by: distance)
                 guard syncs.allSatisfy({ buffer[$0] == TSPacket.syncByte }) else {
-                    place += 1
+                    position += 1
                     continue
                 }
-                let packet = UnsafeRawBufferPointer(rebasing: buffer[place..<place + TSPacket.byteCount])
-                guard body(packet.bytes, offset + Int64(place)) else { return }
-                place = min(end, place + distance)
+                let packet = UnsafeRawBufferPointer(
+                    rebasing: buffer[position..<position + TSPacket.byteCount])
+                guard body(packet.bytes, offset + Int64(position)) else { return }
+                position = min(end, position + distance)
             }
-            buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: buffer[place..<end]))
-            offset += Int64(place)
-            end -= place
+            buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: buffer[position..<end]))
+            offset += Int64(position)
+            end -= position
         }
     }
 }

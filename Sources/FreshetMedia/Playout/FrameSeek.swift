@@ -58,9 +58,9 @@ final class FrameSeek: FrameReader {
             let isKeyframe = frame.stream == video && frame.sample.isKeyframe
             origin = origin ?? format.medium.startMicroseconds
             switch target {
-            case .offset(let span): time = origin.map { $0 + span }
-            case .afterKeyframe(let span):
-                if time == nil, isKeyframe || video == nil { time = frame.time + span }
+            case .offset(let duration): time = origin.map { $0 + duration }
+            case .afterKeyframe(let duration):
+                if time == nil, isKeyframe || video == nil { time = frame.time + duration }
             }
             keep(frame, isKeyframe: isKeyframe, target: time)
             guard frame.track.movesClock, let time else { continue }

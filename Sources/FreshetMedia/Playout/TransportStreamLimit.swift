@@ -23,8 +23,8 @@ package struct TransportStreamLimit {
     /// How much of the duration is left.
     var remaining: Int64 { max(1, microseconds - (cutter.playedMicroseconds ?? 0)) }
 
-    /// Leaves no more than `span` of the duration.
-    package mutating func shorten(to span: Int64) { microseconds -= max(0, remaining - span) }
+    /// Leaves no more than `limit` of the duration.
+    package mutating func shorten(to limit: Int64) { microseconds -= max(0, remaining - limit) }
 
     /// Removes the TS packets of `packet` that lie beyond the duration. Nobody else may share it.
     package mutating func trim(_ packet: inout Packet) {
@@ -36,10 +36,10 @@ package struct TransportStreamLimit {
     mutating func keep(_ bytes: UnsafeMutableRawBufferPointer) -> Int {
         guard bytes.count % TSPacket.byteCount == 0 else { return endTime == nil ? bytes.count : 0 }
         var keptCount = 0
-        for place in stride(from: 0, to: bytes.count, by: TSPacket.byteCount) {
-            let packet = UnsafeRawBufferPointer(rebasing: bytes[place..<place + TSPacket.byteCount])
+        for offset in stride(from: 0, to: bytes.count, by: TSPacket.byteCount) {
+            let packet = UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + TSPacket.byteCount])
             guard admits(packet) else { continue }
-            if keptCount < place {
+            if keptCount < offset {
                 UnsafeMutableRawBufferPointer(rebasing: bytes[keptCount...]).copyMemory(from: packet)
             }
             keptCount += TSPacket.byteCount

@@ -51,9 +51,9 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
         }
     }
 
-    private func copy(_ bytes: UnsafeRawBufferPointer, _ from: Int, _ byteCount: Int, to place: Int) {
+    private func copy(_ bytes: UnsafeRawBufferPointer, _ from: Int, _ byteCount: Int, to offset: Int) {
         guard byteCount > 0 else { return }
-        UnsafeMutableRawBufferPointer(rebasing: storage[place..<place + byteCount])
+        UnsafeMutableRawBufferPointer(rebasing: storage[offset..<offset + byteCount])
             .copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[from..<from + byteCount]))
     }
 

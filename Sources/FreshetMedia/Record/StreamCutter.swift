@@ -57,9 +57,9 @@ public struct StreamCutter {
 
     private var overdueTicks: Int64 { (played.ticks ?? 0) - cutTicks - length }
 
-    /// Packets have come for a further `span` of the wall clock, which counts where the stream has no clock.
-    mutating func noteArrival(after span: Nanoseconds) {
-        played.take(wallClockStep: span.count * 9 / 100_000)
+    /// Packets have come for a further `duration` of the wall clock, which counts where the stream has no clock.
+    mutating func noteArrival(after duration: Nanoseconds) {
+        played.take(wallClockStep: duration.count * 9 / 100_000)
     }
 
     /// Ends the part at an outage, which does not count as played.

@@ -66,20 +66,20 @@ final class StreamRecording {
         }
         var written = 0
         sidecars?.begin(packet, now: now)
-        for place in stride(from: 0, to: bytes.count, by: TSPacket.byteCount) {
+        for offset in stride(from: 0, to: bytes.count, by: TSPacket.byteCount) {
             let one = UnsafeRawBufferPointer(
-                rebasing: bytes[place..<place + TSPacket.byteCount])
+                rebasing: bytes[offset..<offset + TSPacket.byteCount])
             let isCut = cutter.cutsBefore(one)
             if hasEnough() {
                 isComplete = true
-                return file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]))
+                return file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<offset]))
             }
             guard isCut else {
-                sidecars?.take(at: file.byteCount + Int64(place - written), of: file, cutter: cutter)
+                sidecars?.take(at: file.byteCount + Int64(offset - written), of: file, cutter: cutter)
                 continue
             }
-            file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<place]))
-            written = place
+            file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<offset]))
+            written = offset
             file = beginNextFile(now: now)
             sidecars?.take(at: 0, of: file, cutter: cutter)
         }
@@ -90,9 +90,9 @@ final class StreamRecording {
     private func measure(_ bytes: UnsafeRawBufferPointer) {
         let size = TSPacket.byteCount
         let needsAll = cutter.playedMicroseconds == nil
-        for place in stride(from: 0, through: bytes.count - size, by: size)
-        where needsAll || bytes[place + 1] & 0x40 != 0 {
-            _ = cutter.cutsBefore(UnsafeRawBufferPointer(rebasing: bytes[place..<place + size]))
+        for offset in stride(from: 0, through: bytes.count - size, by: size)
+        where needsAll || bytes[offset + 1] & 0x40 != 0 {
+            _ = cutter.cutsBefore(UnsafeRawBufferPointer(rebasing: bytes[offset..<offset + size]))
         }
     }
 
@@ -132,9 +132,9 @@ final class StreamRecording {
         guard let file = file.take() else { return }
         sidecars?.end(file)
         let played = cutter.playedMicroseconds.map { max(0, $0 - startMicroseconds) }
-        let span = played ?? (latest - (fileBegun ?? latest)).count / 1000
+        let duration = played ?? (latest - (fileBegun ?? latest)).count / 1000
         fileBegun = nil
-        disk.complete(file, startMicroseconds: startMicroseconds, durationMicroseconds: span)
-        startMicroseconds += span
+        disk.complete(file, startMicroseconds: startMicroseconds, durationMicroseconds: duration)
+        startMicroseconds += duration
     }
 }

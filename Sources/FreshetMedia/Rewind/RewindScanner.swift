@@ -32,8 +32,8 @@ package final class RewindScanner: @unchecked Sendable {
         var rebuilt: [SegmentList.Segment] = []
         // The recorder from before a reload may still have the newest segment.
         while WallClock.milliseconds < deadline,
-            let place = unindexed?.lastIndex(where: { !WriterLock.isHeld(path: $0) }),
-            let path = unindexed?.remove(at: place)
+            let position = unindexed?.lastIndex(where: { !WriterLock.isHeld(path: $0) }),
+            let path = unindexed?.remove(at: position)
         {
             if let segment = Self.segment(path, Self.entries(of: path, for: index)) {
                 rebuilt.append(segment)

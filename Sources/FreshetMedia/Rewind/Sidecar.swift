@@ -54,8 +54,8 @@ struct Sidecar {
         var offset: Int64 = 0
         while case let block = bytes(of: segment, at: offset, count: readByteCount), block.count >= size {
             block.withUnsafeBytes { block in
-                for place in stride(from: 0, through: block.count - size, by: size) {
-                    _ = cutter.cutsBefore(UnsafeRawBufferPointer(rebasing: block[place..<place + size]))
+                for position in stride(from: 0, through: block.count - size, by: size) {
+                    _ = cutter.cutsBefore(UnsafeRawBufferPointer(rebasing: block[position..<position + size]))
                     let time = (cutter.playedMicroseconds ?? 0) / 1000
                     if let entry = builder.take(at: offset, time: time, cutter: cutter) {
                         sidecar.entries.append(entry)

@@ -33,10 +33,11 @@ struct SourceVideo {
         measure?.frameCount += 1
         guard isKeyframe else { return slot }
         if let measure {
-            let span = Int(slot.decodeTime - measure.start)
-            guard span * 10 >= SourceVideo.second * 9 else { return slot }
+            let duration = Int(slot.decodeTime - measure.start)
+            guard duration * 10 >= SourceVideo.second * 9 else { return slot }
             rates = (
-                measure.byteCount * 720_000 / span, max(1, (measure.frameCount * 90_000 + span / 2) / span)
+                measure.byteCount * 720_000 / duration,
+                max(1, (measure.frameCount * 90_000 + duration / 2) / duration)
             )
         }
         measure = (slot.decodeTime, 0, 0)

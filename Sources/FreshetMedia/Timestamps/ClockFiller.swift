@@ -50,12 +50,12 @@ struct ClockFiller {
             // Audio may begin long before the video, which has the clock.
             return hasClock ? [] : ClockReference.packet(pid: clockPID, ticks: leaving)
         }
-        let span = ClockReference.step(from: start, to: leaving)
-        guard span > 0 else { return [] }
-        let count = min((span - 1) / interval, ClockFiller.countLimit)
+        let duration = ClockReference.step(from: start, to: leaving)
+        guard duration > 0 else { return [] }
+        let count = min((duration - 1) / interval, ClockFiller.countLimit)
         var added: [UInt8] = []
         for index in 0..<count {
-            let next = (start + span * (index + 1) / (count + 1)) % ClockReference.modulus
+            let next = (start + duration * (index + 1) / (count + 1)) % ClockReference.modulus
             added += ClockReference.packet(pid: clockPID, ticks: next)
             last = next
             lastTables = lastTables ?? start

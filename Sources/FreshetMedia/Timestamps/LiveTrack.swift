@@ -105,13 +105,14 @@ struct LiveTrack {
         if advance > 0, step == 0 {
             interval = interval == 0 ? advance : (interval * 7 + min(advance, interval * 4)) / 8
         }
-        let span = scaled(advance)
+        let duration = scaled(advance)
         // Time cannot go back, so a track that is ahead runs at half speed. One that is far behind leaves a gap.
-        let part = pending > 500_000 ? pending : max(-max(0, span) / 2, min(pending, max(0, span) / 2))
+        let part =
+            pending > 500_000 ? pending : max(-max(0, duration) / 2, min(pending, max(0, duration) / 2))
         pending -= part
         func limited(_ value: Int64) -> Int64 { max(-LiveTrack.end, min(LiveTrack.end, value)) }
         (time, position, self.arrival) = (next, limited(position + advance), arrival)
-        placed = limited(placed + span + part)
+        placed = limited(placed + duration + part)
     }
 
     /// Adds the last frame to the measurements of this window.
@@ -129,10 +130,10 @@ struct LiveTrack {
         leads = leads.suffix(LiveTrack.memoryCount) + [lead]
         if let lastPeak {
             // The peaks of two windows may be neighbours.
-            let span = max(peak.arrival - lastPeak.arrival, 1_000_000)
+            let duration = max(peak.arrival - lastPeak.arrival, 1_000_000)
             rates =
                 rates.suffix(LiveTrack.historyCount - 1) + [
-                    1 + Double(peak.lead - lastPeak.lead) / Double(span)
+                    1 + Double(peak.lead - lastPeak.lead) / Double(duration)
                 ]
         }
         lastPeak = peak
@@ -149,21 +150,21 @@ struct LiveTrack {
     /// Scales the distances of the frames from here on.
     mutating func setScale(_ next: Double) { scale = next }
 
-    /// Moves the track by `span`, as fast as that can be done.
-    mutating func steer(by span: Int64) {
-        move(by: span)
-        lastSkew += span
+    /// Moves the track by `duration`, as fast as that can be done.
+    mutating func steer(by duration: Int64) {
+        move(by: duration)
+        lastSkew += duration
         isSteered = true
     }
 
-    /// Moves the track by `span` together with the one that its skew is measured against.
-    mutating func move(by span: Int64) {
-        pending += span
-        leads = leads.map { $0 + span }
+    /// Moves the track by `duration` together with the one that its skew is measured against.
+    mutating func move(by duration: Int64) {
+        pending += duration
+        leads = leads.map { $0 + duration }
     }
 
     /// Damaged times must not overflow, so the result is limited to about a year.
-    private func scaled(_ span: Int64) -> Int64 {
-        scale == 1 ? span : Int64(max(-3e13, min(3e13, (Double(span) * scale).rounded())))
+    private func scaled(_ duration: Int64) -> Int64 {
+        scale == 1 ? duration : Int64(max(-3e13, min(3e13, (Double(duration) * scale).rounded())))
     }
 }

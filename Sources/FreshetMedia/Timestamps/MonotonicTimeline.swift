@@ -128,13 +128,13 @@ struct MonotonicTimeline {
             ? firstLag(of: track, furthest: furthest) : MonotonicTimeline.backwardLimit
         var best: (index: Int, distance: Int64)?
         for candidate in stride(from: shifts.count - 1, through: track.shiftIndex, by: -1) {
-            let place = decode + shifts[candidate]
-            let isInPlace = place - expected >= -back && place - expected <= forwardLimit
-            let isWithOthers = place >= expected && abs(place - furthest) <= MonotonicTimeline.jumpLimit
+            let shifted = decode + shifts[candidate]
+            let isInPlace = shifted - expected >= -back && shifted - expected <= forwardLimit
+            let isWithOthers = shifted >= expected && abs(shifted - furthest) <= MonotonicTimeline.jumpLimit
             guard isInPlace || isWithOthers else { continue }
             // A track that was away belongs where the others are, not where it stopped.
             let wasAway = furthest - expected > MonotonicTimeline.startLimit
-            let distance = min(wasAway ? .max : abs(place - expected), abs(place - furthest))
+            let distance = min(wasAway ? .max : abs(shifted - expected), abs(shifted - furthest))
             if best.map({ distance < $0.distance }) ?? true { best = (candidate, distance) }
         }
         return best?.index

@@ -45,10 +45,10 @@ struct StreamRestamper: ~Copyable {
 
     /// Restamps the whole packets in `bytes`.
     mutating func pass(_ bytes: UnsafeMutableRawBufferPointer) {
-        var place = 0
-        while let packet = TSPacket(parsing: UnsafeRawBufferPointer(bytes).bytes, at: place) {
-            let own = UnsafeMutableRawBufferPointer(rebasing: bytes[place..<place + TSPacket.byteCount])
-            place += TSPacket.byteCount
+        var offset = 0
+        while let packet = TSPacket(parsing: UnsafeRawBufferPointer(bytes).bytes, at: offset) {
+            let own = UnsafeMutableRawBufferPointer(rebasing: bytes[offset..<offset + TSPacket.byteCount])
+            offset += TSPacket.byteCount
             if packet.pid == TSPacket.nullPID || packet.flags.contains(.hasTransportError) { continue }
             if isMeasuring { times.note(packet, bytes: UnsafeRawBufferPointer(own).bytes) }
             if isSteady { restamp(packet, own) }

@@ -37,9 +37,9 @@ public struct NetworkInterface: Sendable {
         }
         var interfaces: [NetworkInterface] = []
         for entry in entries.prefix(count) {
-            let place = interfaces.firstIndex { $0.index == entry.index }
-            if place == nil { interfaces.append(NetworkInterface(entry)) }
-            let last = place ?? interfaces.count - 1
+            let index = interfaces.firstIndex { $0.index == entry.index }
+            if index == nil { interfaces.append(NetworkInterface(entry)) }
+            let last = index ?? interfaces.count - 1
             if entry.address.length > 0 {
                 interfaces[last].addresses.append(SocketAddress(raw: entry.address).with(port: 0))
             }

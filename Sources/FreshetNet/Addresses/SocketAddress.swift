@@ -66,12 +66,13 @@ public struct SocketAddress: Equatable, Hashable, Sendable, CustomStringConverti
         SocketAddress(raw: clinux_address_make(family.code, [UInt8](repeating: 0, count: 16), port, 0))
     }
 
-    /// The host and the port that `place`, an ADDRESS:PORT, names, an IPv6 address without its brackets. The host is
+    /// The host and the port that `authority`, an ADDRESS:PORT, names, an IPv6 address without its brackets. The host is
     /// empty where any address will do. `nil` when it is no such place.
-    public static func split(_ place: String) -> (host: String, port: UInt16)? {
-        guard let colon = place.lastIndex(of: ":"), let port = UInt16(place[place.index(after: colon)...])
+    public static func split(_ authority: String) -> (host: String, port: UInt16)? {
+        guard let colon = authority.lastIndex(of: ":"),
+            let port = UInt16(authority[authority.index(after: colon)...])
         else { return nil }
-        var host = place[..<colon]
+        var host = authority[..<colon]
         if host.first == "[", host.last == "]" { host = host.dropFirst().dropLast() }
         return (host == "*" ? "" : String(host), port)
     }

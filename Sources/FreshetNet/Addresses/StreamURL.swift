@@ -149,21 +149,21 @@ public struct StreamURL: Equatable, Sendable, CustomStringConvertible {
     private static func duration(
         _ value: String, _ key: String, _ parts: URLParts
     ) throws(StageError) -> Nanoseconds {
-        guard let span = ParameterReader.duration(value) else {
+        guard let interval = ParameterReader.duration(value) else {
             let other = key == "latency" ? ", or auto" : ""
             throw parts.error("\(key) must be a time such as 200ms or 1.5s\(other), not '\(value)'")
         }
-        return span
+        return interval
     }
 
     private static func seconds(_ value: String, _ key: String, _ parts: URLParts) throws(StageError)
         -> Nanoseconds
     {
         let parameter = StageParameter(key, .seconds, default: nil, "")
-        guard case .duration(let span)? = try? ParameterReader.read(value, as: parameter, of: "") else {
+        guard case .duration(let duration)? = try? ParameterReader.read(value, as: parameter, of: "") else {
             throw parts.error("\(key) must be a time such as 30s or 1h, not '\(value)'")
         }
-        return span
+        return duration
     }
 
     private static func flag(_ value: String, _ key: String, _ parts: URLParts) throws(StageError) -> Bool {

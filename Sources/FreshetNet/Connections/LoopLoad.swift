@@ -31,11 +31,11 @@ struct LoopLoad {
     /// When ``advance(to:viewerCount:)`` must be called even though the loop is idle.
     var deadline: Instant? { isOverloaded ? start + Self.window : nil }
 
-    /// Established connections have had work for `span`.
-    mutating func noteBusy(for span: Nanoseconds) { busyTime = busyTime + span }
+    /// Established connections have had work for `duration`.
+    mutating func noteBusy(for duration: Nanoseconds) { busyTime = busyTime + duration }
 
-    /// A connection has waited `span` for its turn.
-    mutating func noteWait(_ span: Nanoseconds) { longestWait = max(longestWait, span) }
+    /// A connection has waited `duration` for its turn.
+    mutating func noteWait(_ duration: Nanoseconds) { longestWait = max(longestWait, duration) }
 
     mutating func advance(to now: Instant, viewerCount: Int) {
         guard now - start >= Self.window else { return }

@@ -91,9 +91,9 @@ struct ControlTargets {
         return current
     }
 
-    /// The attempt has ended, after its connection was open for `span`; how long to wait before the next.
-    mutating func ended(after span: Nanoseconds, _ random: inout PRNG) -> Nanoseconds {
-        if span > .seconds(10) {
+    /// The attempt has ended, after its connection was open for `duration`; how long to wait before the next.
+    mutating func ended(after duration: Nanoseconds, _ random: inout PRNG) -> Nanoseconds {
+        if duration > .seconds(10) {
             backOff.reset()
             failedRoundCount = 0
             round = []

@@ -65,9 +65,9 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
             throw .usage("a join URL names at most \(ControlURL.endpointLimit) hosts")
         }
         var urls: [ControlURL] = []
-        for place in endpoints {
+        for endpoint in endpoints {
             let single =
-                text[..<hosts.startIndex] + place.drop(while: \.isWhitespace) + text[hosts.endIndex...]
+                text[..<hosts.startIndex] + endpoint.drop(while: \.isWhitespace) + text[hosts.endIndex...]
             do { urls.append(try ControlURL(URLParts(String(single)))) } catch { throw .usage(error.message) }
         }
         self = urls[0]

@@ -115,10 +115,10 @@ public struct MulticastMembership: Sendable {
 
     func change(_ number: Int32, isJoin: Bool) throws(SystemCallError) {
         var group = group.raw
-        let place = interfaceName.map { " on \($0)" } ?? ""
+        let location = interfaceName.map { " on \($0)" } ?? ""
         let origin = source.map { " from \($0.host)" } ?? ""
         if var source = source?.raw {
-            try check("cannot join \(self.group.host)\(origin)\(place)") {
+            try check("cannot join \(self.group.host)\(origin)\(location)") {
                 clinux_group_change(number, &group, &source, interfaceIndex, isJoin ? 1 : 0)
             }
         } else {
@@ -130,7 +130,7 @@ public struct MulticastMembership: Sendable {
             let hint =
                 interfaceName == nil && errno == .noDevice
                 ? "no route leads there: name an interface, as in ?interface=eth0" : ""
-            throw SystemCallError("cannot join \(self.group.host)\(place)", errno, hint: hint)
+            throw SystemCallError("cannot join \(self.group.host)\(location)", errno, hint: hint)
         }
     }
 }

@@ -26,9 +26,9 @@ public struct RouteProbe: ~Copyable {
         for hop in 1...hops {
             try socket.setHopLimit(hop)
             // What an earlier datagram met is reported by a later one's sending; the queue tells it all.
-            let place = host.with(port: RouteProbe.firstPort + UInt16(hop))
-            let refusal = socket.send(empty.span.bytes, to: place)
-            if refusal != nil { _ = socket.send(empty.span.bytes, to: place) }
+            let target = host.with(port: RouteProbe.firstPort + UInt16(hop))
+            let refusal = socket.send(empty.span.bytes, to: target)
+            if refusal != nil { _ = socket.send(empty.span.bytes, to: target) }
         }
         answers = [SocketAddress?](repeating: nil, count: hops)
         self.socket = socket

@@ -14,8 +14,8 @@ public struct TapDevice: ~Copyable {
     /// that `ip netns` knows, or the path of a namespace's file. Needs the right to configure networks there.
     public init(name: String, network: String?) throws(SystemCallError) {
         let path = network.map { TapDevice.path($0) }
-        let place = network.map { " in network \($0)" } ?? ""
-        let what = "cannot make the TAP device \(name)\(place)"
+        let location = network.map { " in network \($0)" } ?? ""
+        let what = "cannot make the TAP device \(name)\(location)"
         if access("/dev/net/tun", R_OK | W_OK) != 0 {
             throw SystemCallError(what, Errno(errno), hint: "it takes /dev/net/tun, to read and to write")
         }
@@ -33,8 +33,8 @@ public struct TapDevice: ~Copyable {
 
     /// Reads one frame into `packet`, which is empty; false when none waits.
     public borrowing func read(into packet: inout Packet) throws(SystemCallError) -> Bool {
-        let place = packet.unsafeWritableBytes
-        let count = systemCall { clinux_frame_read(number, place.baseAddress, place.count) }
+        let buffer = packet.unsafeWritableBytes
+        let count = systemCall { clinux_frame_read(number, buffer.baseAddress, buffer.count) }
         if count == -Errno.wouldBlock.code { return false }
         if count < 0 { throw SystemCallError("cannot read from a TAP device", Errno(-count)) }
         packet.setByteCount(Int(count))

@@ -127,10 +127,10 @@ struct SecretMask {
         }
 
         /// The secret that follows the name and its `=` or `:`.
-        private mutating func secret(afterName place: Range<Int>) -> Range<Int>? {
-            let name = String(decoding: bytes[place], as: UTF8.self).lowercased()
-            let start = place.upperBound + 1
-            if bytes[place.upperBound] == UInt8(ascii: ":") {
+        private mutating func secret(afterName nameRange: Range<Int>) -> Range<Int>? {
+            let name = String(decoding: bytes[nameRange], as: UTF8.self).lowercased()
+            let start = nameRange.upperBound + 1
+            if bytes[nameRange.upperBound] == UInt8(ascii: ":") {
                 if bytes[start...].starts(with: "//".utf8) {
                     scheme = name
                     return password(from: start + 2) ?? (name == "rtmp" ? listenerKey(from: start + 2) : nil)
@@ -140,12 +140,12 @@ struct SecretMask {
                 return start + 1..<((start + 1..<bytes.count).first(where: closesQuote) ?? bytes.count)
             }
             // A header has commas of its own, and so have those in URL|Name=value&Name=value.
-            let followsBar = place.lowerBound > 0 && bytes[place.lowerBound - 1].isOne(of: "|")
+            let followsBar = nameRange.lowerBound > 0 && bytes[nameRange.lowerBound - 1].isOne(of: "|")
             if name == "header" || name == "--header" || followsBar && scheme != nil {
                 return value(from: start, isInQuery: false, isWholeWord: true)
             }
             if name.trimmingPrefix("--") == SecretMask.flagName { return nil }
-            let isInQuery = place.lowerBound > 0 && bytes[place.lowerBound - 1].isOne(of: "?&;")
+            let isInQuery = nameRange.lowerBound > 0 && bytes[nameRange.lowerBound - 1].isOne(of: "?&;")
             let isGroupSource = name == "source" && SecretMask.groupSchemes.contains(scheme ?? "")
             let isSecret =
                 SecretMask.secretSuffixes.contains(where: name.hasSuffix)

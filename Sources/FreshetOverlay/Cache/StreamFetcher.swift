@@ -119,7 +119,7 @@ package struct StreamFetcher {
         window = AssemblyWindow(next: 0)
         switch start {
         case .earliest: break
-        case .back(let span): seek = (span, now)
+        case .back(let duration): seek = (duration, now)
         case .at(let number):
             window.skip(to: number)
             (hasDelivered, newest) = (true, number - 1)

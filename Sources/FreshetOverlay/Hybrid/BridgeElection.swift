@@ -92,8 +92,8 @@ struct BridgeElection {
         if let at = candidate?.at, now - at >= BridgeElection.timeout { candidate = nil }
     }
 
-    private mutating func listen(for span: Nanoseconds, now: Instant) {
-        speakDeadline = max(speakDeadline, now + span)
+    private mutating func listen(for duration: Nanoseconds, now: Instant) {
+        speakDeadline = max(speakDeadline, now + duration)
     }
 
     private func isBeaten(_ own: BridgeNotice) -> Bool {

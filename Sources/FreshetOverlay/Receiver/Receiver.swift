@@ -323,9 +323,9 @@ package struct Receiver: ~Copyable {
     {
         let now = context.now
         switch action {
-        case .pause(let span):
+        case .pause(let duration):
             let advice = "(--fallback names a stream with a lower bit rate)"
-            reportCongestion("pausing for \(span.count / 1_000_000_000) s \(advice)", context: &context)
+            reportCongestion("pausing for \(duration.count / 1_000_000_000) s \(advice)", context: &context)
         case .fallBack:
             reportCongestion("changing to the fallback stream", context: &context)
             context.counters.add(.switchesDown)
@@ -381,18 +381,18 @@ package struct Receiver: ~Copyable {
                 context.report(.notice("the stream has ended, and none of it has arrived"))
             }
         case .duringPause: context.report(.notice("the stream has ended during the pause"))
-        case .noStream(let span):
+        case .noStream(let duration):
             let advice = peers.feed?.isTreeActive == false ? nil : node?.timeoutAdvice
             throw .failure(
-                "no stream came within \(span.count / 1_000_000) ms; \(advice ?? "does a peer serve it with --serve?")"
+                "no stream came within \(duration.count / 1_000_000) ms; \(advice ?? "does a peer serve it with --serve?")"
             )
         case .noRendition(let offered):
             let names = offered.map(\.description).joined(separator: ", ")
             throw .failure("the stream has no rendition \(state.rendition); --quality takes auto, \(names)")
         case .silence(let duration) where configuration.failsOnSilence:
             throw .failure("the stream broke off: nothing has come for \(duration.count / 1_000_000) ms")
-        case .silence(let span):
-            context.report(.notice("nothing has come for \(span.count / 1_000_000) ms: this is the end"))
+        case .silence(let duration):
+            context.report(.notice("nothing has come for \(duration.count / 1_000_000) ms: this is the end"))
             node?.withNode { $0.end(context: &context) }
             peers.feed?.stop(now: context.now)
         }

@@ -14,9 +14,9 @@ struct EchoExchange: Sendable {
     private var lowest = RoundTrip.limit
 
     /// An exchange with somebody whose round trip was measured elsewhere; `nil`: it was not.
-    init(assuming span: Nanoseconds? = nil) {
-        if let span { roundTrip.note(span) }
-        lowest = span ?? lowest
+    init(assuming duration: Nanoseconds? = nil) {
+        if let duration { roundTrip.note(duration) }
+        lowest = duration ?? lowest
     }
 
     /// A request to send now.
@@ -34,10 +34,10 @@ struct EchoExchange: Sendable {
     mutating func note(_ response: RoundTripEcho, now: Instant) {
         for slot in 0..<16 where stamps[slot] == response.stamp && response.stamp != 0 {
             stamps[slot] = 0
-            let span = now - sentAt[slot]
+            let duration = now - sentAt[slot]
             // The other side's own delay cannot be more than all of it.
-            let delay = min(Nanoseconds.microseconds(Int64(response.delayMicroseconds)), span)
-            let trip = span - delay
+            let delay = min(Nanoseconds.microseconds(Int64(response.delayMicroseconds)), duration)
+            let trip = duration - delay
             roundTrip.note(trip)
             lowest = trip < lowest ? trip : lowest + (trip - lowest) / 128
             if trip - lowest < QueueDelay.threshold { queuedCount = 0 }

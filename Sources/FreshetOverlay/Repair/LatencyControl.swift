@@ -20,8 +20,8 @@ public struct LatencyControl: Sendable {
     public init(initial: Nanoseconds) { target = initial }
 
     /// Buckets grow by an eighth of a power of two: from 1 ms to 65 s.
-    private static func bucket(_ span: Nanoseconds) -> Int {
-        let value = UInt64(max(span.count, 1_000_000)) / 125_000
+    private static func bucket(_ duration: Nanoseconds) -> Int {
+        let value = UInt64(max(duration.count, 1_000_000)) / 125_000
         let power = 63 - value.leadingZeroBitCount
         let eighth = Int(value >> UInt64(power - 3)) & 7
         return min(127, (power - 3) * 8 + eighth)

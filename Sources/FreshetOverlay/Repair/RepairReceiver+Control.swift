@@ -91,8 +91,8 @@ extension RepairReceiver {
         guard stalls.span(since: now - latency * 2) > .zero else { return }
         for index in 0..<gaps.count where !gaps[index].isFilled {
             let noticed = gaps[index].noticed
-            let span = stalls.span(since: noticed)
-            if span > .zero { gaps[index].deadline = noticed + latency + span }
+            let duration = stalls.span(since: noticed)
+            if duration > .zero { gaps[index].deadline = noticed + latency + duration }
         }
     }
 

@@ -298,7 +298,7 @@ public struct RepairReceiver: ~Copyable {
     }
 
     private mutating func fill(_ sequence: Int64, _ isRetransmission: Bool, _ arrival: Instant) -> Verdict {
-        guard let place = gaps.find(sequence) else {
+        guard let gapIndex = gaps.find(sequence) else {
             if !isRetransmission {
                 if sequence < firstSequence { noteEarlier(sequence, arrival) }
                 return .original
@@ -311,13 +311,13 @@ public struct RepairReceiver: ~Copyable {
             if let wait = givenUp.take(sequence, at: arrival) { latencyControl.note(completion: wait) }
             return .unneeded
         }
-        let gap = gaps[place]
+        let gap = gaps[gapIndex]
         if gap.isFilled {
             statistics.unneeded += isRetransmission ? 1 : 0
             return isRetransmission ? .unneeded : .original
         }
         let wait = arrival - gap.noticed
-        gaps.fill(place)
+        gaps.fill(gapIndex)
         if configuration.fitsLatency { latencyControl.note(completion: wait) }
         if isRetransmission {
             statistics.recovered += 1
@@ -353,9 +353,9 @@ public struct RepairReceiver: ~Copyable {
 
     /// A missing packet came by other means (FEC, a second path): it is not requested any more.
     public mutating func noteFilled(_ sequence: Int64, arrival: Instant) {
-        guard let place = gaps.find(sequence), !gaps[place].isFilled else { return }
-        if configuration.fitsLatency { latencyControl.note(completion: arrival - gaps[place].noticed) }
-        gaps.fill(place)
+        guard let gapIndex = gaps.find(sequence), !gaps[gapIndex].isFilled else { return }
+        if configuration.fitsLatency { latencyControl.note(completion: arrival - gaps[gapIndex].noticed) }
+        gaps.fill(gapIndex)
         statistics.recovered += 1
     }
 

@@ -52,10 +52,10 @@ package enum FECPlan: Equatable, Sendable {
         guard parts.count <= 2 else { throw misspelt(text) }
         var window = Nanoseconds.milliseconds(60)
         if parts.count == 2 {
-            guard let span = ParameterReader.duration(String(parts[1])), span > .zero,
-                span <= .seconds(2)
+            guard let duration = ParameterReader.duration(String(parts[1])), duration > .zero,
+                duration <= .seconds(2)
             else { throw misspelt(text) }
-            window = span
+            window = duration
         }
         let range = (parts.first ?? "10%").split(separator: "-", omittingEmptySubsequences: false)
         guard range.count <= 2, let floor = ParameterReader.partsPerMillion(String(range[0])),

@@ -28,8 +28,8 @@ package final class FECSender {
             matrix = ParityGenerator(
                 columns: columns, rows: rows, hasRows: hasRows, packetByteCount: 1472, sequence: sequence)
             window = nil
-        case .slidingWindow(let floor, let cap, let span):
-            let configuration = RLCSender.Configuration(floor: floor, cap: cap, window: span)
+        case .slidingWindow(let floor, let cap, let duration):
+            let configuration = RLCSender.Configuration(floor: floor, cap: cap, window: duration)
             window = RLCSender(configuration, key: UInt16(truncatingIfNeeded: random.next()))
             matrix = nil
         }

@@ -42,7 +42,7 @@ struct SequenceContinuity {
     private var timestamp: UInt32 = 0
     private var arrival = Instant.zero
     /// What has gone by outside of outages.
-    private var flow = (packets: Int64(0), ticks: Int64(0), span: Nanoseconds.zero)
+    private var flow = (packets: Int64(0), ticks: Int64(0), duration: Nanoseconds.zero)
 
     /// The usual case of ``judge(_:highest:announced:hasCome:)``: true when `sample` is at most a few ahead.
     @inline(__always)
@@ -89,7 +89,7 @@ struct SequenceContinuity {
         let second = SequenceContinuity.second
         if ticks > 0 || ticks < -second { timestamp = sample.timestamp }
         if gap < .seconds(1), ticks < 10 * second {
-            flow = (flow.packets &+ step, flow.ticks &+ max(0, ticks), flow.span + max(.zero, gap))
+            flow = (flow.packets &+ step, flow.ticks &+ max(0, ticks), flow.duration + max(.zero, gap))
         }
         number = sample.number
         arrival = max(arrival, sample.arrival)
@@ -101,16 +101,16 @@ struct SequenceContinuity {
 
     /// The ticks that go by in `gap`. A file may be sent faster than real time.
     private func ticks(in gap: Nanoseconds) -> Int64 {
-        guard flow.span >= SequenceContinuity.outageTimeout, flow.ticks > 0 else {
+        guard flow.duration >= SequenceContinuity.outageTimeout, flow.ticks > 0 else {
             return scale(gap.count, SequenceContinuity.second, 1_000_000_000)
         }
-        return scale(gap.count, flow.ticks, flow.span.count)
+        return scale(gap.count, flow.ticks, flow.duration.count)
     }
 
     /// By how much the numbers have advanced if the source has run on; `nil` when it cannot have.
     private func countThroughOutage(_ sample: Sample, step: Int64, reported: Int64?) -> Int64? {
         let gap = sample.arrival - arrival
-        var estimate = scale(gap.count, flow.packets, flow.span.count)
+        var estimate = scale(gap.count, flow.packets, flow.duration.count)
         // Some senders leave the timestamp as it is.
         if flow.ticks > 0 || sample.timestamp != timestamp {
             let (expected, second) = (ticks(in: gap), SequenceContinuity.second)
@@ -137,7 +137,7 @@ struct SequenceContinuity {
         if step <= SequenceContinuity.dropoutLimit { return true }
         let estimate = scale(passed, flow.packets, flow.ticks)
         return estimate * 8 >= step && estimate <= step * 8
-            || scale(gap.count, flow.packets, flow.span.count) * 8 >= step
+            || scale(gap.count, flow.packets, flow.duration.count) * 8 >= step
     }
 
     /// True for a late packet or a duplicate: neither is newer than all before it, nor very old.

@@ -18,7 +18,7 @@ struct SourceFailover {
     /// How long the primary must be steady to take over again.
     static let returnInterval = Nanoseconds.seconds(2)
     /// A slow sender passes probation with so many packets over so long a time.
-    private static let slowProbation = (count: 6, span: Nanoseconds.seconds(1))
+    private static let slowProbation = (count: 6, duration: Nanoseconds.seconds(1))
     /// For so long such a sender gives way to one that sends a whole probation between two of its packets.
     private static let tentativeInterval = Nanoseconds.seconds(5)
     /// A report says nothing of raw transport stream but that its host sends: it counts so soon after a packet.
@@ -121,7 +121,7 @@ struct SourceFailover {
     mutating func note(_ candidate: Candidate, replaces source: SourceID?, for reason: Reason, now: Instant) {
         let isSlow =
             candidate.packetCount < probation
-            && now - candidate.firstArrival >= SourceFailover.slowProbation.span
+            && now - candidate.firstArrival >= SourceFailover.slowProbation.duration
         tentativeUntil = isSlow ? now + SourceFailover.tentativeInterval : nil
         guard let source, reason != .primary, reason != .superseded else {
             primary = nil
@@ -137,7 +137,9 @@ struct SourceFailover {
         let slow = SourceFailover.slowProbation
         let leastCount = hasHeardNoise && !isKnown ? 2 : 1
         if candidate.packetCount >= max(probation, leastCount) { return true }
-        if candidate.packetCount >= slow.count, candidate.lastArrival - candidate.firstArrival >= slow.span {
+        if candidate.packetCount >= slow.count,
+            candidate.lastArrival - candidate.firstArrival >= slow.duration
+        {
             return true
         }
         guard let report = path.earlyReport, report.sender.isSameHost(as: candidate.id.sender) else {

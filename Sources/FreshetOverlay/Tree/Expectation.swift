@@ -50,8 +50,8 @@ extension HopRepair {
 
     /// A child will send a NACK by `link`.
     public func prefetch(link: Int) {
-        guard let place = sender.roll.firstIndex(of: Peer(UInt32(link))) else { return }
-        ArrayPlace(sender.peers).prefetch(from: place, byteCount: 128)
+        guard let index = sender.roll.firstIndex(of: Peer(UInt32(link))) else { return }
+        ArrayPlace(sender.peers).prefetch(from: index, byteCount: 128)
         for back in 1...3 as ClosedRange<Int64> {
             sender.history.prefetch((sender.history.highest ?? 0) &- 2 * back)
         }

@@ -53,12 +53,12 @@ struct HistoryReplay {
             if pace == .fast { return true }
             let start = start ?? (timestamp, now)
             self.start = start
-            let span = Nanoseconds(Int64(Int32(bitPattern: timestamp &- start.timestamp)) * 100_000 / 9)
+            let duration = Nanoseconds(Int64(Int32(bitPattern: timestamp &- start.timestamp)) * 100_000 / 9)
             let milliseconds = (now - start.time).count / 1_000_000
             let gain = Nanoseconds.milliseconds(pace == .rising ? milliseconds * milliseconds / 4000 : 0)
             // After a longer pause the child would take its parent for silent.
             guard
-                (span - gain) * 4 / 5 <= now - start.time
+                (duration - gain) * 4 / 5 <= now - start.time
                     || now - lastSent >= .milliseconds(70) / Int64(max(1, stripes.count))
             else {
                 return false
@@ -151,13 +151,13 @@ struct HistoryReplay {
 
     /// Measures the stream's own rate, so that who catches up gets four times as much, within ``burst``.
     mutating func noteHighest(_ sequence: Int64, now: Instant) {
-        let span = now - began
-        if span >= .seconds(1) {
-            if span < .seconds(3) {
+        let duration = now - began
+        if duration >= .seconds(1) {
+            if duration < .seconds(3) {
                 // Numbers leap when another source begins, and as far as a liar likes: no stream has more packets.
                 let count = min(max(0, sequence &- beganAt), 1_000_000)
-                let perSecond = count * 1_000_000_000 / span.count
-                packetInterval = span / max(1, count)
+                let perSecond = count * 1_000_000_000 / duration.count
+                packetInterval = duration / max(1, count)
                 let wanted = Int(perSecond * 4 * HistoryReplay.interval.count / 1_000_000_000)
                 perTurn = min(max(wanted, HistoryReplay.burst.lowerBound), HistoryReplay.burst.upperBound)
             }

@@ -22,24 +22,24 @@ struct StreamStart {
         if offset == SignatureExtension.headerByteCount, let signed = SignatureExtension(parsing: bytes) {
             return note(signed.flags, sequence)
         }
-        var place = offset
-        while place &+ TSPacket.byteCount <= bytes.byteCount {
-            let head = bytes.uint32(at: place)
+        var position = offset
+        while position &+ TSPacket.byteCount <= bytes.byteCount {
+            let head = bytes.uint32(at: position)
             // Only a packet that starts a unit can begin a table or a video frame.
-            if head & 0xFF40_0000 == 0x4740_0000 { look(bytes, place, head, sequence) }
-            place &+= TSPacket.byteCount
+            if head & 0xFF40_0000 == 0x4740_0000 { look(bytes, position, head, sequence) }
+            position &+= TSPacket.byteCount
         }
     }
 
-    private mutating func look(_ bytes: RawSpan, _ place: Int, _ head: UInt32, _ sequence: Int64) {
+    private mutating func look(_ bytes: RawSpan, _ offset: Int, _ head: UInt32, _ sequence: Int64) {
         if head >> 8 & 0x1FFF == UInt32(TSPacket.programAssociationPID) {
             lastTable = max(lastTable ?? sequence, sequence)
             return
         }
-        guard let packet = TSPacket(parsing: bytes, at: place) else { return }
+        guard let packet = TSPacket(parsing: bytes, at: offset) else { return }
         let isVideo =
             packet.payloadByteCount >= 4
-            && bytes.uint32(at: place &+ packet.payloadOffset) & 0xFFFF_FFF0 == 0x0000_01E0
+            && bytes.uint32(at: offset &+ packet.payloadOffset) & 0xFFFF_FFF0 == 0x0000_01E0
         note(sequence, isVideo: isVideo, isRandomAccess: packet.flags.contains(.isRandomAccess))
     }
 

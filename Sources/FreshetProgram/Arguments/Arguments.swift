@@ -151,7 +151,7 @@ struct Arguments {
 
     /// The duration given for `name`.
     func duration(_ name: String) -> Nanoseconds? {
-        if case .duration(let span)? = value(name) { span } else { nil }
+        if case .duration(let interval)? = value(name) { interval } else { nil }
     }
 
     /// The value of `--seed`, which has all 64 bits.

@@ -84,12 +84,12 @@ struct EmulateCommand {
 
     private func run() throws(PipelineError) -> Int32 {
         let plan = try plan()
-        let span = options.duration("for")
+        let duration = options.duration("for")
         let signals = try EmulateCommand.signals()
         var statistics = try statistics()
         let emulator = try LinkEmulator(plan)
         Terminal.error("freshet: emulating; \(plan.ports.count) ports, \(plan.proxies.count) proxies")
-        let end = span.map { MonotonicClock.now + $0 }
+        let end = duration.map { MonotonicClock.now + $0 }
         var failure: PipelineError?
         do {
             try emulator.run(signals: signals, until: end) {

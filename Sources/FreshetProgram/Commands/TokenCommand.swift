@@ -117,8 +117,8 @@ enum TokenCommand {
             return isForWatching && given.text("service") != nil ? now : nil
         }
         guard isForWatching else { throw .usage("token: --since is only for the roles viewer and relay") }
-        if let span = ParameterReader.seconds(String(text.trimmingPrefix("-"))) {
-            return max(0, now - span.count / 1_000_000_000)
+        if let duration = ParameterReader.seconds(String(text.trimmingPrefix("-"))) {
+            return max(0, now - duration.count / 1_000_000_000)
         }
         do {
             return try WallTime(parsing: text, name: "token: --since, unless it is a duration such as 2h,")

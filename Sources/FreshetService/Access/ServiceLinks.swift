@@ -52,9 +52,9 @@ package struct ServiceLinks {
         let given = root["api"]?["state-file"]?.scalarText ?? "true"
         if given == "false" { return }
         // The unit's working directory is its state folder.
-        let places = given == "true" ? [usual] : [given, folder + "/" + given]
-        guard let place = places.first(where: MediaInput.isFile) else { return }
-        var saved = try StateFile(path: place).read(isOwner: false)
+        let candidates = given == "true" ? [usual] : [given, folder + "/" + given]
+        guard let path = candidates.first(where: MediaInput.isFile) else { return }
+        var saved = try StateFile(path: path).read(isOwner: false)
         _ = saved.follow(Dictionary(channels.map { ($0.name, $0.value) }) { first, _ in first })
         for change in saved.all {
             channels.removeAll { $0.name == change.name }

@@ -86,14 +86,14 @@ struct MaskedSettings {
                 secrets[text] != nil || masked(text, name: name) == text
             else { continue }
             // A header of the service file must not become the request's own, which could go to any server.
-            guard let places = secrets[text], places.count == sent[text]?.count,
+            guard let indices = secrets[text], indices.count == sent[text]?.count,
                 name != "header" || own?.isFromRequest == true
             else {
                 throw .usage(
                     "\(name) has changed and still has a masked secret; send all of it, or leave it as it was shown",
                     at: request.location)
             }
-            items[index].content = ownItems[places[usedCounts[text, default: 0]]].content
+            items[index].content = ownItems[indices[usedCounts[text, default: 0]]].content
             usedCounts[text, default: 0] += 1
         }
         guard case .array = request.content else { return items[0] }

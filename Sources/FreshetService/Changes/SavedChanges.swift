@@ -111,8 +111,8 @@ struct SavedChanges {
     subscript(name: String) -> ChannelChange? {
         get { all.first { $0.name == name } }
         set {
-            let place = all.firstIndex { $0.name == name }.map { $0..<$0 + 1 } ?? all.count..<all.count
-            all.replaceSubrange(place, with: newValue.map { [$0] } ?? [])
+            let range = all.firstIndex { $0.name == name }.map { $0..<$0 + 1 } ?? all.count..<all.count
+            all.replaceSubrange(range, with: newValue.map { [$0] } ?? [])
         }
     }
 }

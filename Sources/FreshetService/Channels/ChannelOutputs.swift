@@ -41,11 +41,11 @@ struct ChannelOutputs {
     mutating func update(_ current: [OutputReport], httpByteCount: Int) -> [Line] {
         var lines: [Line] = []
         if !current.elementsEqual(reports, by: { $0.kind == $1.kind && $0.target == $1.target }) {
-            let places = current.map { output in
+            let indices = current.map { output in
                 reports.firstIndex { $0.kind == output.kind && $0.target == output.target }
             }
-            logged = places.map { $0.flatMap { logged[$0] } }
-            earlier = places.map { $0.flatMap { earlier[$0] } }
+            logged = indices.map { $0.flatMap { logged[$0] } }
+            earlier = indices.map { $0.flatMap { earlier[$0] } }
             reports = current
         }
         for (index, var report) in current.enumerated() {

@@ -102,10 +102,10 @@ final class ChannelSet {
         // The file's channels come first, then the imported ones, then those that the API has added.
         let fileCount = order.count - lineup.addedCount
         func rank(_ name: String) -> Int {
-            guard let place = order[name] else {
+            guard let index = order[name] else {
                 return imports.index(of: name).map { fileCount + $0 } ?? .max
             }
-            return place < fileCount ? place : place + imports.channels.count
+            return index < fileCount ? index : index + imports.channels.count
         }
         channels = channels.map { (rank($0.definition.name), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
         publish(configuration)

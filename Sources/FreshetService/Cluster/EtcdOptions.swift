@@ -63,11 +63,11 @@ package struct EtcdOptions: Sendable {
     }
 
     private static func advertised(_ text: String) throws(ControlError) -> (String, UInt16?) {
-        guard let place = ControlEndpoint(text), place.host != "*",
-            SocketAddress(place.host, port: 0)?.isAny != true
+        guard let endpoint = ControlEndpoint(text), endpoint.host != "*",
+            SocketAddress(endpoint.host, port: 0)?.isAny != true
         else {
             throw .usage("--advertise '\(text)': write the HOST:PORT by which viewers reach this coordinator")
         }
-        return (place.host, text.hasSuffix(":\(place.port)") ? place.port : nil)
+        return (endpoint.host, text.hasSuffix(":\(endpoint.port)") ? endpoint.port : nil)
     }
 }

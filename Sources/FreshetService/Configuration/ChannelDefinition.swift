@@ -191,10 +191,10 @@ struct ChannelDefinition: Sendable {
     private static func linger(_ text: String) throws(StageError) -> Nanoseconds? {
         if text == "true" || text == "false" { return text == "true" ? defaultLinger : nil }
         let parameter = StageParameter("on-demand", .seconds, default: "", "")
-        guard case .duration(let span)? = try? ParameterReader.read(text, as: parameter, of: ""),
-            span >= .seconds(1)
+        guard case .duration(let duration)? = try? ParameterReader.read(text, as: parameter, of: ""),
+            duration >= .seconds(1)
         else { throw .usage("on-demand must be true, false or a time of 1s or more, not '\(text)'") }
-        return span
+        return duration
     }
 
     private static func ringSize(_ text: String) throws(StageError) -> Int {

@@ -156,12 +156,12 @@ struct ChannelOptions {
                 ?? message.firstRange(of: ": \(setting.name) ")
             return range.map { (start: $0.lowerBound, location: setting.location) }
         }
-        let place = mentioned.min { $0.start < $1.start }?.location ?? location
+        let origin = mentioned.min { $0.start < $1.start }?.location ?? location
         // The options of a command that the message recommends keep their dashes.
         let advice = message.firstRange(of: " freshet ")?.lowerBound ?? message.endIndex
         message =
             (" " + message[..<advice]).replacing(" --", with: " ").replacing("SOURCE", with: "source")
             + message[advice...]
-        return PipelineError(error.kind, "channel \(name):\(message)", at: place)
+        return PipelineError(error.kind, "channel \(name):\(message)", at: origin)
     }
 }

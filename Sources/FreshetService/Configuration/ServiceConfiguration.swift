@@ -96,7 +96,9 @@ package struct ServiceConfiguration: Sendable {
         logLevel = try settings.choice("log-level") ?? .info
         hook = try settings.text("hook")?.text
         hookTimeout =
-            if case .duration(let span)? = try settings.value("hook-timeout", as: .seconds) { span } else {
+            if case .duration(let duration)? = try settings.value("hook-timeout", as: .seconds) {
+                duration
+            } else {
                 nil
             }
         let (api, proxy, list) = (settings.take("api"), settings.take("udpxy"), settings.take("channels"))

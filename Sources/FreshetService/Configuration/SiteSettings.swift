@@ -90,14 +90,14 @@ struct SiteSettings: Sendable {
 
     /// `HOST[:PORT]`, with or without `stun:` (RFC 7064).
     private static func stunURL(_ text: String) throws(StageError) -> String {
-        var place = Substring(URLParts.lowercasingScheme(text))
-        place.trimPrefix("stun:")
-        place.trimPrefix("//")
-        guard let parts = try? URLParts("stun://" + place), isHost(parts.host), parts.user == nil,
-            !place.contains(where: "/?#".contains)
+        var authority = Substring(URLParts.lowercasingScheme(text))
+        authority.trimPrefix("stun:")
+        authority.trimPrefix("//")
+        guard let parts = try? URLParts("stun://" + authority), isHost(parts.host), parts.user == nil,
+            !authority.contains(where: "/?#".contains)
         else { throw .usage("stun must be a server such as stun:stun.example.com:3478, not '\(text)'") }
         _ = try parts.port(from: 1)
-        return "stun:" + place
+        return "stun:" + authority
     }
 
     private static func isHost(_ text: String) -> Bool {

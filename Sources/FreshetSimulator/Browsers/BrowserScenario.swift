@@ -18,9 +18,9 @@ package struct BrowserScenario: Sendable {
     /// Shares of the pages in parts per million: those that end by freezing, do not forward, alter chunks, and have no UDP.
     let shares: (frozen: UInt64, metered: UInt64, forging: UInt64, blocked: UInt64)
     /// Further viewers, who come at once.
-    let flash: (count: Int, time: Nanoseconds, span: Nanoseconds)
+    let flash: (count: Int, time: Nanoseconds, duration: Nanoseconds)
     /// When the gateway is killed, and for how long; zero for never.
-    let restart: (time: Nanoseconds, span: Nanoseconds)
+    let restart: (time: Nanoseconds, duration: Nanoseconds)
 
     private static let form = ScenarioForm.form(
         "a browser scenario",
@@ -54,14 +54,14 @@ package struct BrowserScenario: Sendable {
         guard let browsers = root["browsers"] else { return nil }
         let whole = try ScenarioForm.read(root, as: BrowserScenario.form, apart: ["browsers"])
         let words = try ScenarioForm.read(browsers, as: BrowserScenario.browsersForm)
-        func span(_ name: String) -> Nanoseconds { words.duration(name) ?? .zero }
+        func time(_ name: String) -> Nanoseconds { words.duration(name) ?? .zero }
         func share(_ name: String) -> UInt64 { UInt64(words.partsPerMillion(name)) }
         self.name = name
         duration = whole.duration("duration") ?? .zero
         (viewerCount, siteCount) = (words.integer("viewers") ?? 1, words.integer("sites") ?? 1)
-        (stay, roundTrip, keyframeInterval) = (span("stay"), span("round-trip"), span("keyframes"))
+        (stay, roundTrip, keyframeInterval) = (time("stay"), time("round-trip"), time("keyframes"))
         shares = (share("frozen"), share("metered"), share("forging"), share("blocked"))
-        flash = (words.integer("flash") ?? 0, span("flash-at"), span("flash-within"))
-        restart = (span("restart-at"), span("restart-for"))
+        flash = (words.integer("flash") ?? 0, time("flash-at"), time("flash-within"))
+        restart = (time("restart-at"), time("restart-for"))
     }
 }

@@ -47,7 +47,7 @@ struct BrowserSimulation: ~Copyable {
     mutating func run() {
         let (lead, flash) = (BrowserSimulation.lead, scenario.flash)
         for _ in 0..<scenario.viewerCount { schedule(.arrive, after: below(lead - .seconds(1))) }
-        for _ in 0..<flash.count { schedule(.arrive, after: lead + flash.time + below(flash.span)) }
+        for _ in 0..<flash.count { schedule(.arrive, after: lead + flash.time + below(flash.duration)) }
         if scenario.stay > .zero { schedule(.churn, after: lead) }
         if scenario.restart.time > .zero { schedule(.kill, after: lead + scenario.restart.time) }
         schedule(.tick, after: .zero)
@@ -62,8 +62,8 @@ struct BrowserSimulation: ~Copyable {
         }
     }
 
-    private mutating func below(_ span: Nanoseconds) -> Nanoseconds {
-        Nanoseconds(Int64(random.below(UInt64(max(1, span.count)))))
+    private mutating func below(_ duration: Nanoseconds) -> Nanoseconds {
+        Nanoseconds(Int64(random.below(UInt64(max(1, duration.count)))))
     }
 
     private mutating func schedule(_ kind: Kind, after delay: Nanoseconds, _ page: Int = 0, link: Int = 0) {
@@ -86,7 +86,7 @@ struct BrowserSimulation: ~Copyable {
         case .tick: report(slice: link)
         case .kill:
             (director, gatewayReturn, restartCount) = (
-                BrowserDirector(), now + scenario.restart.span, restartCount + 1
+                BrowserDirector(), now + scenario.restart.duration, restartCount + 1
             )
             (idByPage, model.links) = ([:], [:])
             for page in model.pages.indices { model.disconnect(page) }

@@ -29,17 +29,17 @@ struct GatewayLoad {
         counts.peer += (new == .peer ? 1 : 0) - (old == .peer ? 1 : 0)
     }
 
-    /// The gateway sends `span` of the stream at once.
-    mutating func addBurst(_ span: Nanoseconds) {
+    /// The gateway sends `duration` of the stream at once.
+    mutating func addBurst(_ duration: Nanoseconds) {
         let second = Int(counted.nanoseconds / 1_000_000_000)
         while seconds.count <= second { seconds.append(.zero) }
-        seconds[second] = seconds[second] + span
-        gatewayTime = gatewayTime + span
+        seconds[second] = seconds[second] + duration
+        gatewayTime = gatewayTime + duration
     }
 
-    /// The gateway sends `span` again, which was counted for a parent that had stopped.
-    mutating func fillIn(_ span: Nanoseconds) {
-        addBurst(span)
-        peerTime = peerTime - span
+    /// The gateway sends `duration` again, which was counted for a parent that had stopped.
+    mutating func fillIn(_ duration: Nanoseconds) {
+        addBurst(duration)
+        peerTime = peerTime - duration
     }
 }

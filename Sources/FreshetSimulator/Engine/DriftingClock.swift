@@ -27,10 +27,10 @@ struct DriftingClock {
 
     /// The first instant of the world at which the clock shows `reading` or later.
     func time(of reading: Instant) -> Instant {
-        let span = reading.nanoseconds.subtractingReportingOverflow(offset.count)
-        if span.overflow { return .distantFuture }
-        if drift == 0 { return Instant(nanoseconds: span.partialValue) }
-        let scaled = Int128(span.partialValue) * 1_000_000 / Int128(1_000_000 + drift)
+        let elapsed = reading.nanoseconds.subtractingReportingOverflow(offset.count)
+        if elapsed.overflow { return .distantFuture }
+        if drift == 0 { return Instant(nanoseconds: elapsed.partialValue) }
+        let scaled = Int128(elapsed.partialValue) * 1_000_000 / Int128(1_000_000 + drift)
         guard let guess = Int64(exactly: scaled) else { return .distantFuture }
         var time = Instant(nanoseconds: guess &- 2)
         while self.reading(at: time) < reading { time = time + Nanoseconds(1) }

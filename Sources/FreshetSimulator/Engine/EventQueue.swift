@@ -106,8 +106,8 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
     private mutating func append(_ event: Item, to interval: Int64) {
         let slot = Int(interval & (Self.intervalCount &- 1))
         if heads[slot].block < 0 || Int(heads[slot].count) == Self.blockCount { openBlock(slot) }
-        let place = Int(heads[slot].block) &* Self.blockCount &+ Int(heads[slot].count)
-        (blocks + place).initialize(to: event)
+        let index = Int(heads[slot].block) &* Self.blockCount &+ Int(heads[slot].count)
+        (blocks + index).initialize(to: event)
         heads[slot].count &+= 1
         wheelCount &+= 1
     }
@@ -225,12 +225,12 @@ struct EventQueue<Kind: BitwiseCopyable>: ~Copyable {
             var count = 1
             while count < events.count {
                 let event = events[count]
-                var place = count
-                while place > 0, event < events[place &- 1] {
-                    events[place] = events[place &- 1]
-                    place &-= 1
+                var slot = count
+                while slot > 0, event < events[slot &- 1] {
+                    events[slot] = events[slot &- 1]
+                    slot &-= 1
                 }
-                events[place] = event
+                events[slot] = event
                 count &+= 1
             }
         }

@@ -46,7 +46,7 @@ struct FaultSchedule {
         }
     }
 
-    private static func upTo(_ span: Nanoseconds, _ random: inout PRNG) -> Nanoseconds {
-        span.count <= 0 ? .zero : Nanoseconds(Int64(random.below(UInt64(span.count))))
+    private static func upTo(_ duration: Nanoseconds, _ random: inout PRNG) -> Nanoseconds {
+        duration.count <= 0 ? .zero : Nanoseconds(Int64(random.below(UInt64(duration.count))))
     }
 }

@@ -60,25 +60,25 @@ struct InFlightStore: ~Copyable {
     /// Stores `cargo`, and returns its slot.
     mutating func put(_ cargo: consuming Cargo) -> Int32 {
         if freeSlots.isEmpty { grow() }
-        let place = freeSlots.removeLast()
-        storage[Int(place)] = consume cargo
-        return place
+        let slot = freeSlots.removeLast()
+        storage[Int(slot)] = consume cargo
+        return slot
     }
 
-    /// Takes what is at `place`; traps when there is nothing.
-    mutating func take(_ place: Int32) -> Cargo {
-        guard let cargo = storage[Int(place)].take() else {
+    /// Takes what is at `slot`; traps when there is nothing.
+    mutating func take(_ slot: Int32) -> Cargo {
+        guard let cargo = storage[Int(slot)].take() else {
             preconditionFailure("a datagram arrives that was never sent")
         }
-        freeSlots.append(place)
+        freeSlots.append(slot)
         return cargo
     }
 
-    /// What is at `place` will be taken in a moment.
-    func prefetch(_ place: Int32) { Prefetch.value(at: storage + Int(place)) }
+    /// What is at `slot` will be taken in a moment.
+    func prefetch(_ slot: Int32) { Prefetch.value(at: storage + Int(slot)) }
 
     /// And its bytes will be read.
-    func prefetchBytes(_ place: Int32) { storage[Int(place)]?.packet.prefetch() }
+    func prefetchBytes(_ slot: Int32) { storage[Int(slot)]?.packet.prefetch() }
 
     private mutating func grow() {
         let larger = UnsafeMutablePointer<Cargo?>.allocate(capacity: capacity * 2)

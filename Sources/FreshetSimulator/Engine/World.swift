@@ -85,9 +85,9 @@ struct World<Node: Host & ~Copyable>: ~Copyable {
 
     private mutating func begin() {
         for index in net.stations.indices {
-            let span = scenario.hosts[Int(net.stations[index].plan)].joinsWithin.count
+            let duration = scenario.hosts[Int(net.stations[index].plan)].joinsWithin.count
             let joinsAt =
-                span > 0 ? Instant(nanoseconds: Int64(random.below(UInt64(span)))) : Instant.zero
+                duration > 0 ? Instant(nanoseconds: Int64(random.below(UInt64(duration)))) : Instant.zero
             if joinsAt == .zero {
                 arrive(Int32(index))
             } else {

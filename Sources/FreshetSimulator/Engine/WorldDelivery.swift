@@ -11,8 +11,8 @@ extension World where Node: ~Copyable {
         if net.groups[group].isPersonal { return spread(cargo, over: group) }
         net.groups[group].stamp &+= 1
         net.groups[group].loss.next(into: &losers)
-        for place in losers.indices {
-            let member = Int(losers[place])
+        for position in losers.indices {
+            let member = Int(losers[position])
             net.groups[group].lostStamp[member] = net.groups[group].stamp
             digest.mix(UInt64(member))
         }
@@ -62,8 +62,8 @@ extension World where Node: ~Copyable {
     }
 
     private mutating func wakeLosers(_ group: Int) {
-        for place in losers.indices {
-            let member = Int(losers[place])
+        for index in losers.indices {
+            let member = Int(losers[index])
             if net.groups[group].isPresent[member] && !net.groups[group].isAwake(member) {
                 rouse(group, member)
             }
@@ -112,9 +112,9 @@ extension World where Node: ~Copyable {
         if isKept { excuseLosers(of: cargo, members) }
         let excusedCount = recipients.count
         members.list(into: &recipients, onlyAttentive: passing != nil)
-        for place in excusedCount..<recipients.count {
-            if (place - excusedCount) % Self.glanceCount == 0 { glance(from: place, members) }
-            let member = Int(recipients[place])
+        for position in excusedCount..<recipients.count {
+            if (position - excusedCount) % Self.glanceCount == 0 { glance(from: position, members) }
+            let member = Int(recipients[position])
             let index = members.firstAttachment + Int32(member)
             let isSender = net.attachments[Int(index)].node == cargo.sender
             if isSender || net.attachments[Int(index)].isDownCut || members.lostStamp[member] == members.stamp
@@ -126,7 +126,9 @@ extension World where Node: ~Copyable {
         guard let passing else { return }
         if !isKept { return noteTrifle(passing, cargo, members) }
         keep(passing, cargo, group)
-        for place in recipients.indices { members.passedCount[Int(recipients[place])] = passings[group].end }
+        for position in recipients.indices {
+            members.passedCount[Int(recipients[position])] = passings[group].end
+        }
         if passings[group].end >= members.sweptCount + PassingLog.capacity * 5 / 8 { sweep(group) }
     }
 
@@ -137,12 +139,12 @@ extension World where Node: ~Copyable {
     /// after the other they are all fetched at once, while each for itself waits for all that it is told.
     private mutating func glance(from start: Int, _ members: MemberGroup) {
         let batch = start..<min(start + Self.glanceCount, recipients.count)
-        for place in batch { glances &+= (nodes + node(place, members)).pointee.glance() ? 1 : 0 }
+        for position in batch { glances &+= (nodes + node(position, members)).pointee.glance() ? 1 : 0 }
         let group = Int(net.attachments[Int(members.firstAttachment)].group)
         let log = UnsafePointer(passings + group)
-        for place in batch {
-            let node = node(place, members)
-            for index in members.passedCount[Int(recipients[place])]..<log.pointee.end {
+        for position in batch {
+            let node = node(position, members)
+            for index in members.passedCount[Int(recipients[position])]..<log.pointee.end {
                 if case .request(let request, _) = log.pointee.note(index).content {
                     glances &+= (nodes + node).pointee.glance(at: request) ? 1 : 0
                 }
@@ -150,8 +152,8 @@ extension World where Node: ~Copyable {
         }
     }
 
-    private func node(_ place: Int, _ members: MemberGroup) -> Int {
-        Int(members.firstNode + recipients[place])
+    private func node(_ index: Int, _ members: MemberGroup) -> Int {
+        Int(members.firstNode + recipients[index])
     }
 
     /// Inattentive members heard what changes nothing for them.
@@ -160,7 +162,7 @@ extension World where Node: ~Copyable {
     ) {
         guard case .trifle(isRepair: true) = passing else { return }
         var count = members.inattentiveCount
-        for place in losers.indices where !members.isAttentive(Int(losers[place])) { count -= 1 }
+        for index in losers.indices where !members.isAttentive(Int(losers[index])) { count -= 1 }
         let sender = Int(cargo.sender - members.firstNode)
         if sender >= 0, sender < members.count, !members.isAttentive(sender),
             members.lostStamp[sender] != members.stamp
@@ -172,7 +174,7 @@ extension World where Node: ~Copyable {
 
     /// Inattentive members who do not get `cargo` are told of what was before it, and not of it.
     private mutating func excuseLosers(of cargo: borrowing Cargo, _ members: MemberGroup) {
-        for place in losers.indices { excuse(Int(losers[place]), members) }
+        for index in losers.indices { excuse(Int(losers[index]), members) }
         let sender = Int(cargo.sender - members.firstNode)
         if sender >= 0, sender < members.count { excuse(sender, members) }
     }
@@ -211,8 +213,8 @@ extension World where Node: ~Copyable {
 
     /// True when `sender` is on `segment`.
     private func isLocal(_ sender: Int32, _ segment: Int32) -> Bool {
-        let place = net.stations[Int(sender)].attachments[net.segments[Int(segment)].path]
-        return place >= 0 && net.attachments[Int(place)].segment == segment
+        let index = net.stations[Int(sender)].attachments[net.segments[Int(segment)].path]
+        return index >= 0 && net.attachments[Int(index)].segment == segment
     }
 
     /// What a datagram is to members of a class that miss nothing and leave answers to another; `nil` when they must
@@ -283,9 +285,9 @@ extension World where Node: ~Copyable {
     /// The class and index of a node that is there and asleep; `nil` for all others.
     @inline(__always)
     private func sleeper(_ node: Int32) -> (group: Int, member: Int)? {
-        let place = net.stations[Int(node)].onlyAttachment
-        guard place >= 0, net.stations[Int(node)].isPresent else { return nil }
-        let attachment = net.attachments[Int(place)]
+        let index = net.stations[Int(node)].onlyAttachment
+        guard index >= 0, net.stations[Int(node)].isPresent else { return nil }
+        let attachment = net.attachments[Int(index)]
         let group = Int(attachment.group)
         if net.groups[group].isPersonal || net.groups[group].isAwake(Int(attachment.member)) { return nil }
         return (group, Int(attachment.member))
@@ -294,15 +296,15 @@ extension World where Node: ~Copyable {
     /// Puts a node to sleep or wakes it, by how it stands after it was told something.
     @inline(__always)
     mutating func settle(_ node: Int32, _ standing: HostStanding) {
-        let place = net.stations[Int(node)].onlyAttachment
-        guard place >= 0, net.stations[Int(node)].isPresent else { return }
-        let members = net.groups[Int(net.attachments[Int(place)].group)]
+        let index = net.stations[Int(node)].onlyAttachment
+        guard index >= 0, net.stations[Int(node)].isPresent else { return }
+        let members = net.groups[Int(net.attachments[Int(index)].group)]
         if members.isPersonal { return }
-        let member = Int(net.attachments[Int(place)].member)
+        let member = Int(net.attachments[Int(index)].member)
         if !standing.isQuiet {
             members.wake(member)
         } else if members.isAwake(member), members.last >= 0, scenario.collapses,
-            !net.attachments[Int(place)].isDownCut,
+            !net.attachments[Int(index)].isDownCut,
             hostContext.checkers.players[Int(node)].highest == members.last
         {
             members.sleep(member)

@@ -76,13 +76,13 @@ extension World where Node: ~Copyable {
         let attachmentIndices = net.stations[Int(item.station)].attachments
         catchUp(item.station)
         for path in 0..<attachmentIndices.count where attachmentIndices[path] >= 0 {
-            let place = attachmentIndices[path]
-            if direction != .down { net.attachments[Int(place)].isUpCut = isCut }
+            let attachmentIndex = attachmentIndices[path]
+            if direction != .down { net.attachments[Int(attachmentIndex)].isUpCut = isCut }
             if direction == .up { continue }
-            net.attachments[Int(place)].isDownCut = isCut
-            let group = Int(net.attachments[Int(place)].group)
+            net.attachments[Int(attachmentIndex)].isDownCut = isCut
+            let group = Int(net.attachments[Int(attachmentIndex)].group)
             if !net.groups[group].isPersonal {
-                net.groups[group].wake(Int(net.attachments[Int(place)].member))
+                net.groups[group].wake(Int(net.attachments[Int(attachmentIndex)].member))
             }
         }
     }
@@ -96,8 +96,8 @@ extension World where Node: ~Copyable {
         if net.stations[Int(node)].role == .receiver { hostContext.checkers.presence(node, true) }
         let attachmentIndices = net.stations[Int(node)].attachments
         for path in 0..<attachmentIndices.count where attachmentIndices[path] >= 0 {
-            let place = attachmentIndices[path]
-            let attachment = net.attachments[Int(place)]
+            let attachmentIndex = attachmentIndices[path]
+            let attachment = net.attachments[Int(attachmentIndex)]
             net.groups[Int(attachment.group)].isPresent[Int(attachment.member)] = true
             net.groups[Int(attachment.group)].passedCount[Int(attachment.member)] =
                 passings[Int(attachment.group)].end
@@ -116,8 +116,8 @@ extension World where Node: ~Copyable {
         hostContext.checkers.presence(node, false)
         let attachmentIndices = net.stations[Int(node)].attachments
         for path in 0..<attachmentIndices.count where attachmentIndices[path] >= 0 {
-            let place = attachmentIndices[path]
-            let attachment = net.attachments[Int(place)]
+            let attachmentIndex = attachmentIndices[path]
+            let attachment = net.attachments[Int(attachmentIndex)]
             net.groups[Int(attachment.group)].leave(Int(attachment.member))
         }
         control.current[node] = nil

@@ -30,15 +30,15 @@ extension World where Node: ~Copyable {
             if receiver < 0 { return }
         }
         guard path < net.stations[Int(sender)].attachments.count else { return }
-        let place = net.stations[Int(sender)].attachments[path]
-        if place < 0 { return }
+        let attachmentIndex = net.stations[Int(sender)].attachments[path]
+        if attachmentIndex < 0 { return }
         let cargo = Cargo(
             packet: packet, sender: sender, receiver: receiver, channel: channel, isLocal: isLocal,
             wireByteCount: byteCount, media: media)
-        let attachment = net.attachments[Int(place)]
+        let attachment = net.attachments[Int(attachmentIndex)]
         if attachment.isUpCut { return lose(cargo, for: everybody(on: path)) }
         pass(
-            cargo, over: attachment.up, to: .entersSegment, place, losing: everybody(on: path))
+            cargo, over: attachment.up, to: .entersSegment, attachmentIndex, losing: everybody(on: path))
     }
 
     /// Tells the checkers what leaves.
@@ -52,9 +52,9 @@ extension World where Node: ~Copyable {
             hostContext.checkers.paths.leftSource(byteCount, now: now)
         }
         if channel == .island, let number = MediaPacket.number(of: packet.bytes) {
-            let place = net.stations[Int(sender)].attachments[firstPath(of: sender)]
+            let attachmentIndex = net.stations[Int(sender)].attachments[firstPath(of: sender)]
             hostContext.checkers.paths.bridged(
-                number, by: sender, on: net.attachments[Int(place)].segment, now: now)
+                number, by: sender, on: net.attachments[Int(attachmentIndex)].segment, now: now)
             return
         }
         guard let media else {
@@ -62,8 +62,8 @@ extension World where Node: ~Copyable {
             hostContext.checkers.control(wireByteCount: byteCount)
             var segment: Int32?
             if case .segment(let path) = scope {
-                let place = net.stations[Int(sender)].attachments[path]
-                if place >= 0 { segment = net.attachments[Int(place)].segment }
+                let attachmentIndex = net.stations[Int(sender)].attachments[path]
+                if attachmentIndex >= 0 { segment = net.attachments[Int(attachmentIndex)].segment }
             }
             noteRequests(in: packet.bytes, from: sender, of: segment)
             return
@@ -123,8 +123,8 @@ extension World where Node: ~Copyable {
                 blueprint.sweep?.tcp.noteUpstream(of: cargo.sender, departure: departure)
             }
             if let copyDeparture {
-                let place = inFlight.put(cargo.copy())
-                queue.insert(kind, at: copyDeparture, target: target, cargo: place)
+                let slot = inFlight.put(cargo.copy())
+                queue.insert(kind, at: copyDeparture, target: target, cargo: slot)
             }
             // UDP's checksum finds every single flipped bit.
             if corruption != nil { return lose(cargo, for: losing) }
@@ -163,8 +163,8 @@ extension World where Node: ~Copyable {
             return goesDown(cargo.copy(), to: net.attachments[Int(cargo.receiver)].segment)
         }
         let path = net.segments[Int(origin)].path
-        for place in net.paths[path].indices {
-            let segment = net.paths[path][place]
+        for position in net.paths[path].indices {
+            let segment = net.paths[path][position]
             if segment != origin, net.segments[Int(segment)].hasMulticast {
                 goesDown(cargo.copy(), to: segment)
             }
@@ -195,8 +195,8 @@ extension World where Node: ~Copyable {
     }
 
     private mutating func distribute(_ cargo: consuming Cargo, to segment: Int32) {
-        for place in net.segments[Int(segment)].classes.indices {
-            let index = net.segments[Int(segment)].classes[place]
+        for position in net.segments[Int(segment)].classes.indices {
+            let index = net.segments[Int(segment)].classes[position]
             // Never at once, even without delay: a host is not called while another one is.
             queue.insert(
                 .reachesClass, at: now + net.groups[Int(index)].delay, target: index,

@@ -23,9 +23,9 @@ struct Box<Value: ~Copyable>: ~Copyable {
     /// Holds `value` from now on, and lets go of what it held.
     mutating func put(_ value: consuming Value) {
         clear()
-        let place = UnsafeMutablePointer<Value>.allocate(capacity: 1)
-        place.initialize(to: value)
-        self.value = place
+        let pointer = UnsafeMutablePointer<Value>.allocate(capacity: 1)
+        pointer.initialize(to: value)
+        self.value = pointer
     }
 
     /// Lets go of what it holds.

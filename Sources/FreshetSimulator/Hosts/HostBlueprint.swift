@@ -86,8 +86,8 @@ struct HostBlueprint {
 
     /// Packets that a member of a group holds: a little more than what a neighbour can still want.
     var heldCount: Int {
-        let span = scenario.latency + .milliseconds(100)
-        let count = span.count / max(1, scenario.stream.interval.count)
+        let duration = scenario.latency + .milliseconds(100)
+        let count = duration.count / max(1, scenario.stream.interval.count)
         return Int(clamping: count + count / 4 + 16)
     }
 
@@ -126,13 +126,13 @@ extension Topology {
             guard from.attachments[path] >= 0, to.attachments[path] >= 0 else { continue }
             let start = attachments[Int(from.attachments[path])]
             let end = attachments[Int(to.attachments[path])]
-            var span = scenario.hosts[Int(from.plan)].up.delay + scenario.hosts[Int(to.plan)].down.delay
+            var duration = scenario.hosts[Int(from.plan)].up.delay + scenario.hosts[Int(to.plan)].down.delay
             if start.segment != end.segment {
-                span =
-                    span + scenario.segments[segments[Int(start.segment)].plan].up.delay
+                duration =
+                    duration + scenario.segments[segments[Int(start.segment)].plan].up.delay
                     + scenario.segments[segments[Int(end.segment)].plan].down.delay
             }
-            least = min(least, span)
+            least = min(least, duration)
         }
         return least == Nanoseconds(.max) ? .zero : least
     }

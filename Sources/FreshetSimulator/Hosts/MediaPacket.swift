@@ -19,10 +19,10 @@ enum MediaPacket {
                 into: &bytes)
             bytes.write(UInt64(bitPattern: number), at: 12)
             bytes.write(check(number), at: 20)
-            var place = 28
-            while place + 8 <= bytes.byteCount {
-                bytes.write(check(number &+ Int64(place)), at: place)
-                place += 8
+            var offset = 28
+            while offset + 8 <= bytes.byteCount {
+                bytes.write(check(number &+ Int64(offset)), at: offset)
+                offset += 8
             }
         }
     }

@@ -50,9 +50,11 @@ final class SweepChecker {
         violation = violation ?? (invariant, host, detail)
     }
 
-    /// True if a fault that `matters` was active at some time in the last `span`.
-    private func hadFault(within span: Nanoseconds, _ matters: (SweepPlan.Fault) -> Bool) -> Bool {
-        plan.faults.contains { $0.span.lowerBound <= now && $0.span.upperBound > now - span && matters($0) }
+    /// True if a fault that `matters` was active at some time in the last `duration`.
+    private func hadFault(within duration: Nanoseconds, _ matters: (SweepPlan.Fault) -> Bool) -> Bool {
+        plan.faults.contains {
+            $0.span.lowerBound <= now && $0.span.upperBound > now - duration && matters($0)
+        }
     }
 
     /// True if a home that forwards on too slow a link has just joined. Only a child can find that out.
@@ -337,19 +339,19 @@ final class SweepChecker {
 
     private func playProblem() -> (Invariant, Int32, String)? {
         guard viewers.count == plan.viewers.count else { return (.healing, -1, "a viewer does not run") }
-        let span = now - (plan.end - SweepChecker.finalInterval)
-        guard span >= .seconds(2) else { return (.healing, -1, "too early to tell") }
-        let idle = viewers.map(\.record).filter { !plays($0, in: span) }
+        let duration = now - (plan.end - SweepChecker.finalInterval)
+        guard duration >= .seconds(2) else { return (.healing, -1, "too early to tell") }
+        let idle = viewers.map(\.record).filter { !plays($0, in: duration) }
         return idle.first.map {
             let count = $0.outputCount - (finalCounts?[$0.host] ?? 0)
             let detail =
-                "it has put out \(count) packets in \(span.count / 1_000_000) ms, long after the last fault"
+                "it has put out \(count) packets in \(duration.count / 1_000_000) ms, long after the last fault"
             return (.healing, $0.host, detail)
         }
     }
 
-    /// True if `record` has put out the live stream in the last `span`.
-    private func plays(_ record: ViewerRecord, in span: Nanoseconds) -> Bool {
+    /// True if `record` has put out the live stream in the last `duration`.
+    private func plays(_ record: ViewerRecord, in duration: Nanoseconds) -> Bool {
         guard let run = runs.last, let part = record.parts.last, part.run == runs.count - 1 else {
             return false
         }
@@ -357,7 +359,7 @@ final class SweepChecker {
         let excess = plan.video.excessCount
         let count = record.outputCount - (finalCounts?[record.host] ?? 0)
         return SweepPlan.interval * (run.last - part.highest - Int64(excess)) <= plan.latency + .seconds(1)
-            && SweepPlan.interval * Int64(count + excess) >= (span - .milliseconds(500)) * 9 / 10
+            && SweepPlan.interval * Int64(count + excess) >= (duration - .milliseconds(500)) * 9 / 10
     }
 
     /// Ends a span of the ``SweepShortage`` when that is due.

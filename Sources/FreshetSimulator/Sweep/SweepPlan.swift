@@ -89,7 +89,7 @@ struct SweepPlan {
         (hasGroup, hasIsland) = (random.chance(1, in: 3) && isWide, random.chance(1, in: 3) && isWide)
         (isSigned, hasTokens) = (random.chance(1, in: 2), random.chance(1, in: 2))
         (sourceServes, hasOwnCoordinator) = (random.chance(2, in: 3) && isWide, random.chance(1, in: 3))
-        sourceStartsAt = .zero + random.span(upTo: .seconds(4))
+        sourceStartsAt = .zero + random.duration(upTo: .seconds(4))
         let count = max(1, scenario.viewerCount - Int(random.below(UInt64(scenario.viewerCount / 2 + 1))))
         for index in 0..<count where isWide {
             viewers.append(viewer(index, within: scenario.duration, &random))
@@ -131,11 +131,12 @@ struct SweepPlan {
     }
 
     /// They join as a crowd, or one by one.
-    private mutating func addBranchViewers(within span: Nanoseconds, _ random: inout PRNG) {
-        let window = random.pick([.seconds(2), span / 4, span])
+    private mutating func addBranchViewers(within duration: Nanoseconds, _ random: inout PRNG) {
+        let window = random.pick([.seconds(2), duration / 4, duration])
         for (site, forwards) in branches?.viewers ?? [] {
             var viewer = Viewer(
-                joinsAt: .zero + random.span(upTo: window), isOnIsland: false, childCount: forwards ? nil : 0,
+                joinsAt: .zero + random.duration(upTo: window), isOnIsland: false,
+                childCount: forwards ? nil : 0,
                 stays: random.chance(1, in: 2), isBridge: false, serves: false, branch: site)
             viewer.fetch.latency = latency
             viewers.append(viewer)
@@ -150,12 +151,12 @@ struct SweepPlan {
         for index in faults.indices { faults[index].rate = 150_000 + 1000 * Int(random.below(100)) }
     }
 
-    private func viewer(_ index: Int, within span: Nanoseconds, _ random: inout PRNG) -> Viewer {
+    private func viewer(_ index: Int, within duration: Nanoseconds, _ random: inout PRNG) -> Viewer {
         let isOnIsland = random.chance(1, in: 2)
         // Every other viewer is in the tree and forwards, so that there are enough slots.
         let isFree = index % 2 == 1
         var viewer = Viewer(
-            joinsAt: .zero + random.span(upTo: random.chance(1, in: 2) ? .seconds(2) : span),
+            joinsAt: .zero + random.duration(upTo: random.chance(1, in: 2) ? .seconds(2) : duration),
             isOnIsland: isOnIsland,
             childCount: isFree && random.chance(1, in: 3) ? 0 : 2 + Int(random.below(3)),
             stays: random.chance(1, in: 2),
@@ -172,8 +173,8 @@ struct SweepPlan {
     }
 
     private mutating func add(_ kind: Fault.Kind, within window: Nanoseconds, _ random: inout PRNG) {
-        let start = sourceStartsAt + .seconds(1) + random.span(upTo: window)
-        var lasting = random.span(upTo: .seconds(random.chance(1, in: 2) ? 3 : 15)) + .milliseconds(100)
+        let start = sourceStartsAt + .seconds(1) + random.duration(upTo: window)
+        var lasting = random.duration(upTo: .seconds(random.chance(1, in: 2) ? 3 : 15)) + .milliseconds(100)
         var host = SweepPlan.firstViewer + Int32(random.below(UInt64(viewers.count)))
         let server = hasOwnCoordinator || random.chance(1, in: 2) ? SweepPlan.source : SweepPlan.coordinator
         switch kind {
@@ -181,7 +182,7 @@ struct SweepPlan {
         case .kill, .stop: if random.chance(2, in: 3) { host = server }
         case .blockUDP: if random.chance(1, in: 8) { host = SweepPlan.source }
         case .blockFeed, .pause, .cutMulticast: host = SweepPlan.source
-        case .slow: lasting = .seconds(8) + random.span(upTo: .seconds(17))
+        case .slow: lasting = .seconds(8) + random.duration(upTo: .seconds(17))
         }
         let span = start..<start + lasting
         // A link or a process has one fault at a time.
@@ -261,10 +262,10 @@ struct SweepPlan {
         if case .uplink(let line)? = branches?.supply {
             line.apply(to: &scenario.segments[0].up, copyRate: copyRate)
         }
-        let places = (0..<Int32(hostCount)).map { scenario.segments[Int(segment(of: $0))].name }
-        scenario.hosts = places.enumerated().map { index, place in
+        let segmentNames = (0..<Int32(hostCount)).map { scenario.segments[Int(segment(of: $0))].name }
+        scenario.hosts = segmentNames.enumerated().map { index, segmentName in
             var host = HostPlan(name: SweepPlan.name(of: Int32(index)))
-            (host.role, host.segments) = (index == 0 ? .source : .receiver, [place])
+            (host.role, host.segments) = (index == 0 ? .source : .receiver, [segmentName])
             (host.up.delay, host.down.delay, host.down.rate) = (
                 .milliseconds(1), .milliseconds(1), 100_000_000
             )
@@ -316,7 +317,7 @@ struct SweepPlan {
 }
 
 extension PRNG {
-    fileprivate mutating func span(upTo limit: Nanoseconds) -> Nanoseconds {
+    fileprivate mutating func duration(upTo limit: Nanoseconds) -> Nanoseconds {
         .microseconds(Int64(below(UInt64(max(1, limit.count / 1000)))))
     }
 }

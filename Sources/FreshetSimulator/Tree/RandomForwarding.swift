@@ -23,9 +23,9 @@ enum RandomForwarding {
 
 extension TreeSimulation {
     mutating func forwardAtRandom(_ number: Int64, from index: Int32) {
-        guard index > 0, weather.chance(1, in: RandomForwarding.forwardingOdds) else { return }
+        guard index > 0, networkRandom.chance(1, in: RandomForwarding.forwardingOdds) else { return }
         for _ in 0..<RandomForwarding.width {
-            let peer = present[Int(weather.below(UInt64(present.count)))]
+            let peer = present[Int(networkRandom.below(UInt64(present.count)))]
             if peer != index, peer > 0 { launch(number, from: index, to: peer, .stray, now) }
         }
     }

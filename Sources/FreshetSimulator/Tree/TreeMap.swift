@@ -92,9 +92,9 @@ struct TreeMap {
         spot.loss = UInt32(loss << 32 / 1_000_000)
     }
 
-    /// A number from −`span` to `span`, small ones more likely.
-    private static func around(_ span: Int32, _ random: inout PRNG) -> Int32 {
-        Int32(random.below(UInt64(span) + 1)) - Int32(random.below(UInt64(span) + 1))
+    /// A number from −`radius` to `radius`, small ones more likely.
+    private static func around(_ radius: Int32, _ random: inout PRNG) -> Int32 {
+        Int32(random.below(UInt64(radius) + 1)) - Int32(random.below(UInt64(radius) + 1))
     }
 
     /// True when what `a` sends reaches `b`, and the other way round.

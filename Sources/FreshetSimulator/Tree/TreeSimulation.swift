@@ -27,8 +27,8 @@ struct TreeSimulation: ~Copyable {
     var queue = EventQueue<TreeEventKind>(capacity: 1 << 16, intervalShift: 19)
     var digest = Digest()
     /// The randomness of the network, of what breaks, and of the nodes.
-    var weather: PRNG
-    var fate: PRNG
+    var networkRandom: PRNG
+    var faultRandom: PRNG
     let nodeRandom: PRNG
 
     /// The last packets, a handle each, for the histories of repair. (Before the pool, which outlives it.)
@@ -80,8 +80,8 @@ struct TreeSimulation: ~Copyable {
         hostCount = first + (scenario.churnPerThousandSeconds > 0 ? scenario.nodeCount / 8 + 64 : 0)
         var layout = rootRandom.split(by: 1)
         map = TreeMap(scenario, count: hostCount, random: &layout)
-        weather = rootRandom.split(by: 2)
-        fate = rootRandom.split(by: 3)
+        networkRandom = rootRandom.split(by: 2)
+        faultRandom = rootRandom.split(by: 3)
         nodeRandom = rootRandom.split(by: 4)
         clock = StreamClock(start: 300_000_000, interval: scenario.interval.count)
         measuredNumber = clock.number(sentFrom: scenario.measureFrom.count)
@@ -258,7 +258,7 @@ struct TreeSimulation: ~Copyable {
         guard isAlive[Int(index)], lives[Int(index)] == life else { return }
         if coordinator.value == nil {
             // Nobody answers: again in a moment.
-            let pause = Nanoseconds.milliseconds(250 + Int64(fate.below(500)))
+            let pause = Nanoseconds.milliseconds(250 + Int64(faultRandom.below(500)))
             return queue.insert(.join, at: now + pause, target: index)
         }
         guard hosts[Int(index)].connection == 0 else { return }
@@ -300,11 +300,11 @@ struct TreeSimulation: ~Copyable {
         (hosts + Int(index)).deinitialize(count: 1)
         isAlive[Int(index)] = false
         freeSpots.append(index)
-        let place = Int(indexOfPresent[Int(index)])
+        let position = Int(indexOfPresent[Int(index)])
         let last = present.removeLast()
-        if place < present.count {
-            present[place] = last
-            indexOfPresent[Int(last)] = Int32(place)
+        if position < present.count {
+            present[position] = last
+            indexOfPresent[Int(last)] = Int32(position)
         }
         indexOfPresent[Int(index)] = -1
     }

@@ -54,8 +54,8 @@ extension TreeSimulation {
     mutating func inspect() {
         queue.insert(.inspection, at: now + .milliseconds(250), target: 0)
         recheckLoops()
-        for place in present.indices {
-            let index = present[place]
+        for position in present.indices {
+            let index = present[position]
             checkChildSlots(index)
             if index > 0, !hosts[Int(index)].isDeaf { checkFed(index) }
             if violation != nil { return }
@@ -102,8 +102,8 @@ extension TreeSimulation {
             totals.sourcePeak = max(totals.sourcePeak, sourceSecond * Int64(scenario.packetByteCount))
         }
         sourceSecond = 0
-        for place in present.indices {
-            let index = Int(present[place])
+        for position in present.indices {
+            let index = Int(present[position])
             views[index].judge(
                 now.nanoseconds, clock, latency: scenario.latency.count, measured: measuredNumber)
         }
@@ -131,14 +131,14 @@ extension TreeSimulation {
     }
 
     private mutating func countSurvivors() {
-        var place = 0
-        while place + 1 < failedHosts.count {
-            let index = Int(failedHosts[place])
-            if index > 0, isAlive[index], lives[index] == failedHosts[place + 1], !hosts[index].wasDeaf {
+        var position = 0
+        while position + 1 < failedHosts.count {
+            let index = Int(failedHosts[position])
+            if index > 0, isAlive[index], lives[index] == failedHosts[position + 1], !hosts[index].wasDeaf {
                 totals.survivorCount += 1
                 if views[index].missedCount > 0 { totals.brokenCount += 1 }
             }
-            place += 2
+            position += 2
         }
     }
 
@@ -153,17 +153,17 @@ extension TreeSimulation {
     private mutating func measurePath(of index: Int32, _ stripe: Int) {
         var current = index
         var depth: Int64 = 0
-        var way: Int64 = 0
+        var pathDelay: Int64 = 0
         while current > 0, depth <= 64 {
             let above = parent(of: current, stripe)
             if above < 0 { return }
-            way += map.delay(above, current)
+            pathDelay += map.delay(above, current)
             depth += 1
             current = above
         }
         totals.depth.add(depth)
-        totals.delay.add(way)
-        totals.stretch.add(way * 1000 / max(1, map.delay(0, index)))
+        totals.delay.add(pathDelay)
+        totals.stretch.add(pathDelay * 1000 / max(1, map.delay(0, index)))
         if depth > Int64(scenario.limits.depth) {
             fail(.depth, index, "\(depth) members are above it, \(scenario.limits.depth) are allowed")
         }

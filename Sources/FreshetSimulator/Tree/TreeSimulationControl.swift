@@ -20,17 +20,17 @@ extension TreeSimulation {
     }
 
     private mutating func stow(_ message: ControlMessage) -> Int32 {
-        if let place = freeMessages.popLast() {
-            messages[Int(place)] = message
-            return place
+        if let slot = freeMessages.popLast() {
+            messages[Int(slot)] = message
+            return slot
         }
         messages.append(message)
         return Int32(messages.count - 1)
     }
 
-    private mutating func unstow(_ place: Int32) -> ControlMessage? {
-        freeMessages.append(place)
-        return messages[Int(place)].take()
+    private mutating func unstow(_ slot: Int32) -> ControlMessage? {
+        freeMessages.append(slot)
+        return messages[Int(slot)].take()
     }
 
     private mutating func count(_ message: ControlMessage) {
@@ -50,8 +50,8 @@ extension TreeSimulation {
             extra: Int32(connection))
     }
 
-    mutating func petitionArrives(_ place: Int32, connection: UInt32, from index: Int32) {
-        guard let message = unstow(place), let coordinator = coordinator.value else { return }
+    mutating func petitionArrives(_ slot: Int32, connection: UInt32, from index: Int32) {
+        guard let message = unstow(slot), let coordinator = coordinator.value else { return }
         digest.mix(UInt64(bitPattern: now.nanoseconds) ^ UInt64(connection) << 32)
         let observed = address(index, life: lives[Int(index)])
         let began = threadTime()
@@ -89,8 +89,8 @@ extension TreeSimulation {
         }
     }
 
-    mutating func messageArrives(_ place: Int32, at index: Int32, connection: UInt32) {
-        guard let message = unstow(place), isAlive[Int(index)],
+    mutating func messageArrives(_ slot: Int32, at index: Int32, connection: UInt32) {
+        guard let message = unstow(slot), isAlive[Int(index)],
             hosts[Int(index)].connection == connection
         else { return }
         digest.mix(UInt64(bitPattern: now.nanoseconds) ^ UInt64(connection) << 33)
@@ -116,7 +116,7 @@ extension TreeSimulation {
         for index in present {
             hosts[Int(index)].connection = 0
             hosts[Int(index)].node.disconnected(now: now)
-            let pause = Nanoseconds.milliseconds(100 + Int64(fate.below(400)))
+            let pause = Nanoseconds.milliseconds(100 + Int64(faultRandom.below(400)))
             queue.insert(.join, at: now + pause, target: index)
         }
     }

@@ -11,7 +11,7 @@ extension TreeSimulation {
         // The sum of four uniform numbers' logarithms is not wanted here: a geometric number of small steps is
         // an exponential time, in integers.
         var steps: Int64 = 1
-        while !fate.chance(1, in: 64) { steps += 1 }
+        while !faultRandom.chance(1, in: 64) { steps += 1 }
         queue.insert(.churn, at: now + Nanoseconds(max(1, mean * steps / 64)), target: 0)
         if let spot = freeSpots.popLast() {
             totals.changeCount += 1
@@ -23,8 +23,8 @@ extension TreeSimulation {
     }
 
     private mutating func goes(_ index: Int32) {
-        let isCrash = fate.chance(UInt64(scenario.crashShare), in: 1_000_000)
-        let resets = fate.chance(1, in: 2)
+        let isCrash = faultRandom.chance(UInt64(scenario.crashShare), in: 1_000_000)
+        let resets = faultRandom.chance(1, in: 2)
         if isCrash { return crash(index, resets: resets) }
         hosts[Int(index)].node.leave(now: now)
         settle(index)
@@ -33,7 +33,7 @@ extension TreeSimulation {
     /// A viewer that is there, at random.
     private mutating func anybody() -> Int32? {
         for _ in 0..<64 where present.count > 1 {
-            let index = present[Int(fate.below(UInt64(present.count)))]
+            let index = present[Int(faultRandom.below(UInt64(present.count)))]
             if index > 0 { return index }
         }
         return nil
@@ -59,7 +59,8 @@ extension TreeSimulation {
         switch scenario.injectedFailure {
         case .none: break
         case .crash:
-            for index in sorted where index > 0 && fate.chance(UInt64(scenario.failureShare), in: 1_000_000) {
+            for index in sorted
+            where index > 0 && faultRandom.chance(UInt64(scenario.failureShare), in: 1_000_000) {
                 crash(index, resets: false)
             }
         case .region:
@@ -96,9 +97,9 @@ extension TreeSimulation {
     }
 
     private mutating func stall(_ indexes: [Int32]) {
-        let span = UInt64(scenario.failureDuration.count)
+        let duration = UInt64(scenario.failureDuration.count)
         for index in indexes {
-            let until = now + Nanoseconds(Int64(span / 2 + fate.below(span)))
+            let until = now + Nanoseconds(Int64(duration / 2 + faultRandom.below(duration)))
             hosts[Int(index)].stalledUntil = until
             stallEnd = max(stallEnd, until)
         }

@@ -75,9 +75,9 @@ extension TreeSimulation {
     /// being gone too; later ones are between two parents since they were moved.
     private static let aftermath = Nanoseconds.seconds(1)
 
-    private mutating func noteOutage(_ span: Int64) {
-        totals.outage.add(span)
-        if let failedAt, now - Nanoseconds(span) - failedAt < TreeSimulation.aftermath {
+    private mutating func noteOutage(_ duration: Int64) {
+        totals.outage.add(duration)
+        if let failedAt, now - Nanoseconds(duration) - failedAt < TreeSimulation.aftermath {
             totals.healedAfter = max(totals.healedAfter, now - failedAt)
         }
     }
@@ -118,7 +118,7 @@ extension TreeSimulation {
         }
         if index == 0 { sourceSecond += 1 }
         guard peer >= 0, map.reach(index, peer) else { return }
-        let random = weather.next()
+        let random = networkRandom.next()
         if UInt32(truncatingIfNeeded: random) < map.spots[Int(peer)].loss { return }
         let jitter = Int64(random >> 32 & 0x3_FFFF)
         let arrival = departure + Nanoseconds(map.delay(index, peer) + jitter)
@@ -163,7 +163,7 @@ extension TreeSimulation {
             if kind == .repairControl { totals.repairControlByteCount += Int64(packet.byteCount + 28) }
         }
         guard peer >= 0, map.reach(index, peer) else { return }
-        let random = weather.next()
+        let random = networkRandom.next()
         if UInt32(truncatingIfNeeded: random) < map.spots[Int(peer)].loss { return }
         if scenario.seededBug == .cycle, isPath(packet.bytes) { return }
         let jitter = Int64(random >> 32 & 0x3_FFFF)

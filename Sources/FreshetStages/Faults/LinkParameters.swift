@@ -70,8 +70,8 @@ extension LinkModel.Configuration {
 
     /// A mean time of random outages. Each is drawn, with packets or without: too many would take all the processor.
     private static func mean(_ name: String, of arguments: StageArguments) throws(StageError) -> Nanoseconds {
-        let span = arguments.duration(name) ?? .zero
-        if span == .zero || span >= .microseconds(10) { return span }
+        let duration = arguments.duration(name) ?? .zero
+        if duration == .zero || duration >= .microseconds(10) { return duration }
         throw .usage("\(arguments.descriptor.name): \(name) must be 0 or at least 10us")
     }
 

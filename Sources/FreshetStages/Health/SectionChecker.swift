@@ -31,8 +31,8 @@ struct SectionChecker {
     private mutating func begin() { (count, head, checksum) = (0, 0, SectionChecksum.initial) }
 
     private mutating func append(_ bytes: RawSpan, _ body: (UInt8, Bool) -> Void) {
-        for place in 0..<bytes.byteCount {
-            let byte = bytes.uint8(at: place)
+        for offset in 0..<bytes.byteCount {
+            let byte = bytes.uint8(at: offset)
             // 0xFF in place of a table ID is stuffing.
             guard let before = count, before > 0 || byte != 0xFF else { return drop() }
             if before < 3 { head = head << 8 | UInt32(byte) }

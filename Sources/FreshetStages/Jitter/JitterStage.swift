@@ -282,8 +282,8 @@ public struct JitterStage: Stage, ~Copyable {
     /// When the gap before the packet at `position` was noticed: when the first packet behind it came that is no
     /// repair itself. `nil` when that stands far behind.
     private func noticed(_ position: Int64) -> Instant? {
-        for place in position..<position + ReorderBuffer.jumpLimit {
-            let arrival = buffer.withPacket(at: place) {
+        for index in position..<position + ReorderBuffer.jumpLimit {
+            let arrival = buffer.withPacket(at: index) {
                 $0.info.flags.contains(.isRetransmission) ? nil : $0.info.arrival
             }
             if let arrival, let arrival { return arrival }

@@ -52,7 +52,7 @@ public struct PlayoutSchedule: Sendable {
 
     /// When a packet is due, and what that means for the schedule.
     public struct Plan: Sendable {
-        /// The packet's place on the source's line.
+        /// The packet's position on the source's timeline.
         public let media: MediaTime
         /// When it is due.
         public let due: Instant

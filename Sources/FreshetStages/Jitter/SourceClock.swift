@@ -98,16 +98,16 @@ public struct SourceClock: ~Copyable {
     /// When a packet of `media` would come at the earliest.
     @inline(__always)
     public func floor(of media: MediaTime) -> Instant {
-        let span = nanoseconds(media)
+        let duration = nanoseconds(media)
         return Instant(
-            nanoseconds: referenceArrival &+ span &+ lineDelay &+ driftOver(span &- lineMedia))
+            nanoseconds: referenceArrival &+ duration &+ lineDelay &+ driftOver(duration &- lineMedia))
     }
 
     /// How much longer a span of media time, in nanoseconds, is on our clock.
     @inline(__always)
-    public func driftOver(_ span: Int64) -> Int64 {
-        if span.magnitude < 1 << 36 { return (span &* drift) >> 32 }
-        return Int64(truncatingIfNeeded: (Int128(span) * Int128(drift)) >> 32)
+    public func driftOver(_ duration: Int64) -> Int64 {
+        if duration.magnitude < 1 << 36 { return (duration &* drift) >> 32 }
+        return Int64(truncatingIfNeeded: (Int128(duration) * Int128(drift)) >> 32)
     }
 
     @inline(__always)
@@ -116,21 +116,21 @@ public struct SourceClock: ~Copyable {
     /// A packet of `media` came at `arrival`.
     public mutating func observe(_ media: MediaTime, arrival: Instant) {
         if !hasReference { begin(media, arrival) }
-        let span = nanoseconds(media)
+        let duration = nanoseconds(media)
         let now = arrival.nanoseconds &- referenceArrival
-        let delay = now &- span
+        let delay = now &- duration
         noteJitter(delay)
         if now >= binEnd { closeBin(now) }
         if delay < current.delay {
             current.delay = delay
-            current.media = span
+            current.media = duration
         }
         if delay > current.peakDelay {
             current.peakDelay = delay
-            current.peakMedia = span
+            current.peakMedia = duration
         }
         current.packetCount &+= 1
-        let excess = delay &- lineDelay &- driftOver(span &- lineMedia)
+        let excess = delay &- lineDelay &- driftOver(duration &- lineMedia)
         meanExcess &+= (max(0, min(excess, 1 << 40)) &- meanExcess) / 256
         if excess > urgentExcess {
             weigh(excess, arrival)

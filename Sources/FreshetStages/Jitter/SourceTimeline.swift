@@ -15,12 +15,12 @@ public struct SourceTimeline: Sendable {
 
     /// Jumps believed so far.
     public private(set) var jumpCount = 0
-    /// The furthest place given out, and when it was.
+    /// The furthest position given out, and when it was.
     public private(set) var last: (media: MediaTime, arrival: Instant)?
 
     private let unusedBitCount: Int64
     private let ticksPerUnit: Int64
-    // What is added to a timestamp, in its own unit, to get its place on the line: both wrap alike.
+    // What is added to a timestamp, in its own unit, to get its position on the timeline: both wrap alike.
     private var offset: Int64 = 0
     private var otherOffset: Int64?
     private var otherCount = 0
@@ -45,7 +45,7 @@ public struct SourceTimeline: Sendable {
         return MediaTime(ticks: last.media.ticks &+ max(0, (arrival - last.arrival).count) / 1000 &* 27)
     }
 
-    /// The place of a packet with `timestamp` that came at `arrival`; `expected` when the timestamp jumps.
+    /// The position of a packet with `timestamp` that came at `arrival`; `expected` when the timestamp jumps.
     @inline(__always)
     public mutating func place(_ timestamp: UInt64, arrival: Instant, expected: MediaTime) -> MediaTime {
         let raw = Int64(truncatingIfNeeded: timestamp)
@@ -62,7 +62,7 @@ public struct SourceTimeline: Sendable {
         return jump(raw, arrival, expected, last.media)
     }
 
-    /// The place nearest to `media` of those that wrap to `units`.
+    /// The position nearest to `media` of those that wrap to `units`.
     @inline(__always)
     private func unwrap(_ units: Int64, near media: MediaTime) -> Int64 {
         let lastUnits = media.ticks / ticksPerUnit
@@ -106,7 +106,7 @@ public struct SourceTimeline: Sendable {
         limited(ticks, arrival, lastTicks) == ticks
     }
 
-    /// The place nearest to `ticks` that no jump leads to.
+    /// The position nearest to `ticks` that no jump leads to.
     @inline(__always)
     private func limited(_ ticks: Int64, _ arrival: Instant, _ lastTicks: Int64) -> Int64 {
         let latest = expected(at: arrival).ticks &+ SourceTimeline.toleranceTicks

@@ -106,9 +106,9 @@ public struct StatsStage: Stage, ~Copyable {
     }
 
     private func line(over elapsed: Nanoseconds) -> String {
-        let span = Int128(max(1, elapsed.count))
-        let bitRate = Int(Int128(recent.byteCount) * 8 * 1_000_000_000 / span)
-        let packetRate = Int(Int128(recent.packetCount) * 1_000_000_000 / span)
+        let duration = Int128(max(1, elapsed.count))
+        let bitRate = Int(Int128(recent.byteCount) * 8 * 1_000_000_000 / duration)
+        let packetRate = Int(Int128(recent.packetCount) * 1_000_000_000 / duration)
         var line = label.isEmpty ? "" : label + ": "
         line += "\(StatsStage.thousandths(bitRate / 1000)) Mbit/s, \(packetRate) packets/s"
         if sequence.hasBegun {

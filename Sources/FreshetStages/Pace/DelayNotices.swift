@@ -23,10 +23,11 @@ struct DelayNotices {
         nextCount = context.now + DelayNotices.countInterval
         context.counters.add(.delayCorrections)
         switch correction {
-        case .stall(let span) where context.now >= nextStallNotice:
+        case .stall(let duration) where context.now >= nextStallNotice:
             nextStallNotice = context.now + DelayNotices.noticeInterval
             context.report(
-                .notice("the live source stalled for \(span.count / 1_000_000) ms; the stream catches up"))
+                .notice("the live source stalled for \(duration.count / 1_000_000) ms; the stream catches up")
+            )
         case .backlog where context.now >= nextBacklogNotice:
             nextBacklogNotice = context.now + DelayNotices.noticeInterval
             context.report(

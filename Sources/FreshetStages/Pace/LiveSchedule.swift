@@ -125,11 +125,13 @@ package struct LiveSchedule: Sendable {
         anchor.map { $0.instant + time.since($0.time) } ?? .zero
     }
 
-    private mutating func move(by span: Nanoseconds) { anchor = anchor.map { ($0.instant + span, $0.time) } }
+    private mutating func move(by duration: Nanoseconds) {
+        anchor = anchor.map { ($0.instant + duration, $0.time) }
+    }
 
-    /// Moves the schedule forward by `span`, as far as it may; returns how far.
-    private mutating func moveForward(by span: Nanoseconds) -> Nanoseconds {
-        let moved = min(span, debt)
+    /// Moves the schedule forward by `duration`, as far as it may; returns how far.
+    private mutating func moveForward(by duration: Nanoseconds) -> Nanoseconds {
+        let moved = min(duration, debt)
         guard moved > .zero else { return .zero }
         move(by: .zero - moved)
         debt = debt - moved
@@ -194,6 +196,6 @@ private struct DriftWatch: Sendable {
         return unreported
     }
 
-    /// The schedule has moved forward by `span`.
-    mutating func remove(_ span: Nanoseconds) { lastWait = lastWait.map { $0 - span } }
+    /// The schedule has moved forward by `duration`.
+    mutating func remove(_ duration: Nanoseconds) { lastWait = lastWait.map { $0 - duration } }
 }

@@ -147,10 +147,10 @@ public struct PaceStage: Stage, ~Copyable {
     private static func speed(_ text: String) throws(StageError) -> Int64 {
         let isNumber = text.utf8.allSatisfy { ($0 >= 0x30 && $0 <= 0x39) || $0 == 0x2E }
         // A bare number of milliseconds is read to the nanosecond, which is the number in parts per million.
-        guard isNumber, let span = ParameterReader.duration(text), span.count >= 1_000,
-            span.count <= 1_000_000_000
+        guard isNumber, let duration = ParameterReader.duration(text), duration.count >= 1_000,
+            duration.count <= 1_000_000_000
         else { throw .usage("pace: speed must be a number from 0.001 to 1000, not '\(text)'") }
-        return span.count
+        return duration.count
     }
 
     /// Tells the source that the stream is paced.

@@ -213,15 +213,15 @@ struct ClockFinder: Sendable {
     }
 
     private mutating func takeOver(_ candidate: Candidate, kind: Kind) -> Finding {
-        let span = ClockReference.step(from: candidate.first.value, to: candidate.last.value)
-        if span < 0 {
+        let duration = ClockReference.step(from: candidate.first.value, to: candidate.last.value)
+        if duration < 0 {
             // It jumped itself: watch it afresh.
             var fresh = candidate
             fresh.first = candidate.last
             if kind == .clockReference { otherReference = fresh } else { decodingTimes = fresh }
             return .none
         }
-        guard span >= ClockFinder.silenceLimit else { return .none }
+        guard duration >= ClockFinder.silenceLimit else { return .none }
         adopt(candidate, kind: kind)
         return .changed(first: candidate.first, last: candidate.last)
     }

@@ -390,8 +390,8 @@ public struct TSPacketizer: ~Copyable {
         var measured: ByteRate?
         if let now, !held.isEmpty, !timeline.isRateKnown {
             var rate = ByteRate()
-            let span = now - held[0].since
-            rate.add(byteCount: position &- held[0].position, ticks: span.count &* 27 / 1000)
+            let duration = now - held[0].since
+            rate.add(byteCount: position &- held[0].position, ticks: duration.count &* 27 / 1000)
             measured = rate
         }
         if timedCount < held.count { timeline.extend(to: position, measured: measured) }

@@ -33,9 +33,9 @@ package struct TSPadder: ~Copyable {
     private var timeline = PCRTimeline(fallbackBitRate: 4_000_000)
     private var position: Int64 = 0
     private var entries = FixedRing<Entry>(capacity: TSPadder.capacity)
-    /// A ring of 188 bytes for each entry, and one more place at the end for a null packet.
+    /// A ring of 188 bytes for each entry, and one more slot at the end for a null packet.
     private var storage = [UInt8](repeating: 0, count: (TSPadder.capacity + 1) * TSPacket.byteCount)
-    /// The place of the first entry in `storage`.
+    /// The index of the first entry in `storage`.
     private var head = 0
     /// How many entries may be given.
     private var readyCount = 0
@@ -241,7 +241,7 @@ package struct TSPadder: ~Copyable {
         }
     }
 
-    /// Chooses what goes into the next slot, and returns its place in `storage`.
+    /// Chooses what goes into the next slot, and returns its index in `storage`.
     private mutating func fillSlot(context: inout StageContext) -> Range<Int> {
         let entry = entries[0]
         let start = head * TSPacket.byteCount

@@ -91,13 +91,13 @@ private struct FirstArrivals {
     private var restarts = RestartDetector()
     /// `nil` before the first packet.
     private var epoch: UInt32?
-    /// From a number of this numbering to its place in `received`.
+    /// From a number of this numbering to its index in `received`.
     private var shift: Int64 = 0
-    /// The lowest place of this numbering, and how many have come.
+    /// The lowest index of this numbering, and how many have come.
     private var lowest: Int64 = 0
     private var count: Int64 = 0
     private var pastMissingCount = 0
-    /// A place, and how many packets up to it are still missing.
+    /// An index, and how many packets up to it are still missing.
     private(set) var checkpoint = (position: Int64.min, missingCount: 0)
 
     mutating func setCheckpoint() { checkpoint = (received.highest, missingCount) }

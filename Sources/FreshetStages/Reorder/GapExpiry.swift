@@ -24,7 +24,7 @@ struct GapExpiry {
             turnBefore = turn
             turn = now
         }
-        // A single place says nothing: it is always full.
+        // A single slot says nothing: it is always full.
         hasMore = input.isFull && input.capacity > 1
     }
 

@@ -83,8 +83,8 @@ struct SmoothStage: Stage, ~Copyable {
         if let probationEnd, probationEnd <= now { return endProbation() }
         while !input.isEmpty {
             let info = input[0].info
-            let span = held.isEmpty ? .zero : info.mediaTime.since(held[0].info.mediaTime)
-            guard rule.awaitsBurst(info), span < SmoothStage.probation, !held.isFull,
+            let duration = held.isEmpty ? .zero : info.mediaTime.since(held[0].info.mediaTime)
+            guard rule.awaitsBurst(info), duration < SmoothStage.probation, !held.isFull,
                 let packet = input.popFirst()
             else { return endProbation() }
             probationEnd = probationEnd ?? now + SmoothStage.probation * 2

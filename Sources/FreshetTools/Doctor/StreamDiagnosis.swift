@@ -264,10 +264,10 @@ struct StreamDiagnosis {
     private var absence: [Finding] {
         if let counted = countedDrops { return [counted] }
         if let beside = otherPorts { return [beside] }
-        let place = isGroup ? "on any interface" : "at this port"
+        let location = isGroup ? "on any interface" : "at this port"
         var found: [Finding] = [
             .problem(
-                .silence, "nothing came \(place) in \(seconds) s",
+                .silence, "nothing came \(location) in \(seconds) s",
                 "check that the sender runs and sends to "
                     + (url.address.isAny ? "this host, port \(port)" : "\(url.address)")
             )

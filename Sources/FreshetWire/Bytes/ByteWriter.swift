@@ -29,32 +29,32 @@ public struct ByteWriter: ~Copyable, ~Escapable {
     /// Writes one byte.
     @_lifetime(self: copy self)
     public mutating func write(_ value: UInt8) {
-        if let place = claim(1) { bytes.write(value, at: place) }
+        if let offset = claim(1) { bytes.write(value, at: offset) }
     }
 
     /// Writes a 16-bit number.
     @_lifetime(self: copy self)
     public mutating func write(_ value: UInt16) {
-        if let place = claim(2) { bytes.write(value, at: place) }
+        if let offset = claim(2) { bytes.write(value, at: offset) }
     }
 
     /// Writes a 32-bit number.
     @_lifetime(self: copy self)
     public mutating func write(_ value: UInt32) {
-        if let place = claim(4) { bytes.write(value, at: place) }
+        if let offset = claim(4) { bytes.write(value, at: offset) }
     }
 
     /// Writes a 64-bit number.
     @_lifetime(self: copy self)
     public mutating func write(_ value: UInt64) {
-        if let place = claim(8) { bytes.write(value, at: place) }
+        if let offset = claim(8) { bytes.write(value, at: offset) }
     }
 
     /// Writes all of `source`.
     @_lifetime(self: copy self)
     public mutating func write(_ source: RawSpan) {
-        guard let place = claim(source.byteCount) else { return }
-        for offset in 0..<source.byteCount { bytes.write(source.uint8(at: offset), at: place &+ offset) }
+        guard let position = claim(source.byteCount) else { return }
+        for offset in 0..<source.byteCount { bytes.write(source.uint8(at: offset), at: position &+ offset) }
     }
 
     /// Writes zeros until the byte count is a multiple of `alignment`.
@@ -63,9 +63,9 @@ public struct ByteWriter: ~Copyable, ~Escapable {
         while byteCount % alignment != 0, !hasOverflowed { write(0 as UInt8) }
     }
 
-    /// Writes over a 16-bit number written before; ignored when `place` was never written.
+    /// Writes over a 16-bit number written before; ignored when `offset` was never written.
     @_lifetime(self: copy self)
-    public mutating func rewrite(_ value: UInt16, at place: Int) {
-        if place >= 0, place &+ 2 <= byteCount { bytes.write(value, at: place) }
+    public mutating func rewrite(_ value: UInt16, at offset: Int) {
+        if offset >= 0, offset &+ 2 <= byteCount { bytes.write(value, at: offset) }
     }
 }

@@ -170,7 +170,7 @@ public struct JSONParser: ~Copyable, ~Escapable {
     private func text(from start: Int) -> String {
         var copy: [UInt8] = []
         copy.reserveCapacity(index &- start)
-        for place in start..<index { copy.append(bytes.uint8(at: place)) }
+        for offset in start..<index { copy.append(bytes.uint8(at: offset)) }
         return String(decoding: copy, as: UTF8.self)
     }
 
@@ -190,7 +190,7 @@ public struct JSONParser: ~Copyable, ~Escapable {
             return plain
         }
         var copy: [UInt8] = []
-        for place in start..<index { copy.append(bytes.uint8(at: place)) }
+        for offset in start..<index { copy.append(bytes.uint8(at: offset)) }
         while let byte = peek, byte != UInt8(ascii: "\"") {
             if byte < 0x20 { throw error("a control character stands in a string") }
             index &+= 1

@@ -85,8 +85,10 @@ public struct RepairRequest: Equatable, Sendable {
         base = Int64(bitPattern: bytes.uint64(at: 24))
     }
 
-    /// `span` in tenths of a millisecond, held inside 16 bits.
-    public static func tenths(_ span: Nanoseconds) -> UInt16 { UInt16(clamping: span.count / 100_000) }
+    /// `duration` in tenths of a millisecond, held inside 16 bits.
+    public static func tenths(_ duration: Nanoseconds) -> UInt16 {
+        UInt16(clamping: duration.count / 100_000)
+    }
 
     /// The duration of `tenths` of a millisecond.
     public static func duration(tenths: UInt16) -> Nanoseconds { .microseconds(Int64(tenths) * 100) }
@@ -102,11 +104,11 @@ extension RTCPPacket {
     /// Entry `index` of a Freshet repair request; `nil` past the last.
     public func repairEntry(at index: Int) -> RepairEntry? {
         guard index >= 0, index < repairEntryCount else { return nil }
-        let place = RepairRequest.headerByteCount &+ RepairEntry.byteCount &* index
-        let round = bytes.uint8(at: place &+ 4)
+        let offset = RepairRequest.headerByteCount &+ RepairEntry.byteCount &* index
+        let round = bytes.uint8(at: offset &+ 4)
         return RepairEntry(
-            offset: bytes.uint16(at: place), lostMask: bytes.uint16(at: place &+ 2), round: round & 0x7F,
-            allowsFEC: round & 0x80 != 0, quarterCopies: bytes.uint8(at: place &+ 5),
-            window: bytes.uint16(at: place &+ 6))
+            offset: bytes.uint16(at: offset), lostMask: bytes.uint16(at: offset &+ 2), round: round & 0x7F,
+            allowsFEC: round & 0x80 != 0, quarterCopies: bytes.uint8(at: offset &+ 5),
+            window: bytes.uint16(at: offset &+ 6))
     }
 }

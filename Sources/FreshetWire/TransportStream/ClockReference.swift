@@ -58,12 +58,12 @@ public enum ClockReference {
         bytes.write(head | UInt32(continuityCounter & 0x0F), at: offset)
         bytes.write(0xB710 as UInt16 | (isDiscontinuity ? 0x80 : 0), at: offset &+ 4)
         write(ticks, into: &bytes, at: offset &+ 6)
-        for place in 12..<TSPacket.byteCount { bytes.write(0xFF as UInt8, at: offset &+ place) }
+        for position in 12..<TSPacket.byteCount { bytes.write(0xFF as UInt8, at: offset &+ position) }
     }
 
     /// Writes a null packet (PID 0x1FFF), which receivers throw away, to the 188 bytes at `offset`; traps outside `bytes`.
     public static func writeNullPacket(into bytes: inout MutableRawSpan, at offset: Int = 0) {
         bytes.write(0x471F_FF10 as UInt32, at: offset)
-        for place in 4..<TSPacket.byteCount { bytes.write(0xFF as UInt8, at: offset &+ place) }
+        for position in 4..<TSPacket.byteCount { bytes.write(0xFF as UInt8, at: offset &+ position) }
     }
 }

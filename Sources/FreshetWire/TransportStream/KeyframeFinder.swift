@@ -46,8 +46,8 @@ package struct KeyframeFinder {
     /// The same for the first bytes of a PES packet; `nil` when they end before the picture begins, and do not tell.
     package func isKeyframe(beginningWith payload: RawSpan, header: PESHeader) -> Bool? {
         guard isVideo else { return true }
-        var place = header.headerByteCount
-        while let next = payload.nextUnit(from: place) {
+        var offset = header.headerByteCount
+        while let next = payload.nextUnit(from: offset) {
             let unit = payload.uint8(at: next)
             switch streamType {
             case 0x1B where unit & 0x1F == 1 || unit & 0x1F == 5 || unit & 0x1F == 7: return unit & 0x1F != 1
@@ -57,7 +57,7 @@ package struct KeyframeFinder {
             case 0x1B, 0x24, 0x10: break
             default: if unit == 0xB3 || unit == 0 { return unit == 0xB3 }
             }
-            place = next
+            offset = next
         }
         return nil
     }

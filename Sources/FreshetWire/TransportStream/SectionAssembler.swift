@@ -66,13 +66,13 @@ public struct SectionAssembler: Sendable {
     }
 
     private mutating func append(_ bytes: RawSpan, _ body: (borrowing TableSection) -> Void) {
-        var place = 0
-        while isCollecting, place < bytes.byteCount {
+        var offset = 0
+        while isCollecting, offset < bytes.byteCount {
             // A section never starts with 0xFF: that is stuffing up to the packet's end.
-            if byteCount == 0, bytes.uint8(at: place) == 0xFF { return drop() }
-            storage[byteCount] = bytes.uint8(at: place)
+            if byteCount == 0, bytes.uint8(at: offset) == 0xFF { return drop() }
+            storage[byteCount] = bytes.uint8(at: offset)
             byteCount &+= 1
-            place &+= 1
+            offset &+= 1
             guard byteCount >= 3 else { continue }
             let total = 3 &+ (Int(storage[1] & 0x0F) << 8 | Int(storage[2]))
             if total > TableSection.byteCountLimit { return drop() }

@@ -10,9 +10,9 @@ package enum SequenceHeader: Sendable {
 
     /// The size that the elementary stream's `bytes` give; `nil` if they have no such header, or only its start.
     package func pictureSize(in bytes: RawSpan) -> PictureSize? {
-        var place = 0
-        while let next = bytes.nextUnit(from: place) {
-            place = next
+        var offset = 0
+        while let next = bytes.nextUnit(from: offset) {
+            offset = next
             let unit = bytes.uint8(at: next)
             guard self == .mpeg2 ? unit == 0xB3 : self == .h264 ? unit & 0x1F == 7 : unit == 33 << 1 else {
                 continue

@@ -134,8 +134,8 @@ package struct TSFramer: ~Copyable {
         }
         carryOver(bytes, &offset, upTo: carry.count)
         let candidateCount = max(0, carriedByteCount &- TSFramer.witnessByteCount &+ 1)
-        for place in 0..<candidateCount where isPacketStart(place) {
-            if place > 0 { return .stray(min(place, TSPacket.byteCount)) }
+        for position in 0..<candidateCount where isPacketStart(position) {
+            if position > 0 { return .stray(min(position, TSPacket.byteCount)) }
             isAligned = true
             return .packetCarried
         }
@@ -158,9 +158,9 @@ package struct TSFramer: ~Copyable {
         }
     }
 
-    private func isPacketStart(_ place: Int) -> Bool {
-        carry[place] == TSPacket.syncByte && carry[place &+ TSPacket.byteCount] == TSPacket.syncByte
-            && carry[place &+ 2 &* TSPacket.byteCount] == TSPacket.syncByte
+    private func isPacketStart(_ offset: Int) -> Bool {
+        carry[offset] == TSPacket.syncByte && carry[offset &+ TSPacket.byteCount] == TSPacket.syncByte
+            && carry[offset &+ 2 &* TSPacket.byteCount] == TSPacket.syncByte
     }
 
     private mutating func carryOver(_ bytes: RawSpan, _ offset: inout Int, upTo limit: Int) {

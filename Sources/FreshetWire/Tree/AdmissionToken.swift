@@ -161,8 +161,8 @@ public struct AdmissionToken: Hashable, Sendable {
         var text: [UInt8] = []
         text.reserveCapacity(2 * AdmissionToken.byteCount)
         func add(_ value: UInt64, _ digitCount: Int) {
-            for place in (0..<digitCount).reversed() {
-                let digit = UInt8(truncatingIfNeeded: value >> UInt64(4 * place) & 15)
+            for digitIndex in (0..<digitCount).reversed() {
+                let digit = UInt8(truncatingIfNeeded: value >> UInt64(4 * digitIndex) & 15)
                 text.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
             }
         }

@@ -156,7 +156,7 @@ extension JSONWriter {
         return String(repeating: "0", count: 16 - text.utf8.count) + text
     }
 
-    mutating func member(_ name: StaticString, _ place: NetworkCoordinate) {
-        member(name, [place.x, place.y, place.height, place.errorPerMille])
+    mutating func member(_ name: StaticString, _ coordinate: NetworkCoordinate) {
+        member(name, [coordinate.x, coordinate.y, coordinate.height, coordinate.errorPerMille])
     }
 }

@@ -116,11 +116,11 @@ extension LinkMessage {
             writeHead(&body)
             body.write(token)
             body.write(stamp)
-        case .pong(let token, let stamp, let place):
+        case .pong(let token, let stamp, let coordinate):
             writeHead(&body)
             body.write(token)
             body.write(stamp)
-            for value in [place.x, place.y, place.height, place.errorPerMille] {
+            for value in [coordinate.x, coordinate.y, coordinate.height, coordinate.errorPerMille] {
                 body.write(UInt32(bitPattern: value))
             }
         case .keepalive(let token, let keepalive):
@@ -222,8 +222,8 @@ extension LinkMessage {
             guard let stamp = body.uint64() else { return nil }
             self = .ping(token: token, stamp: stamp)
         case Subtype.pong:
-            guard let stamp = body.uint64(), let place = NetworkCoordinate(&body) else { return nil }
-            self = .pong(token: token, stamp: stamp, place)
+            guard let stamp = body.uint64(), let coordinate = NetworkCoordinate(&body) else { return nil }
+            self = .pong(token: token, stamp: stamp, coordinate)
         case Subtype.keepalive:
             guard let starving = body.uint32(), let highest = body.uint64() else { return nil }
             self = .keepalive(

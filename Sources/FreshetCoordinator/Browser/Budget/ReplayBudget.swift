@@ -74,8 +74,8 @@ struct ReplayBudget {
         guard replay.grantedAt != nil else { return .waiting }
         if isHeld { return .granted(byteLimit: 0) }
         // That is enough for twice the speed.
-        let span = meter.hasRecentSample(at: now) ? .milliseconds(100) + meter.roundTrip * 5 / 2 : .zero
-        let window = max(Self.leastWindow, FeedMeter.byteCount(at: replay.demand.rate, in: span))
+        let duration = meter.hasRecentSample(at: now) ? .milliseconds(100) + meter.roundTrip * 5 / 2 : .zero
+        let window = max(Self.leastWindow, FeedMeter.byteCount(at: replay.demand.rate, in: duration))
         return .granted(byteLimit: min(meter.receivedByteCount + window, replay.creditLimit ?? .max))
     }
 

@@ -35,14 +35,14 @@ final class TreeHost {
         fileRule = arguments.fileRule
         self.arguments = arguments
         rendition = try SentRendition(arguments)?.plan.rendition ?? .source
-        let place = arguments.text("coordinator")
-        isOwn = place.isEmpty
+        let coordinatorURL = arguments.text("coordinator")
+        isOwn = coordinatorURL.isEmpty
         if !isOwn {
             if arguments.flag("require-token") {
                 throw .usage(
                     "tree-send: require-token is for a coordinator of its own; give it to freshet coordinate")
             }
-            do { url = try ControlURL(place) } catch { throw .usage("\(error)") }
+            do { url = try ControlURL(coordinatorURL) } catch { throw .usage("\(error)") }
             url = try url.withToken(arguments)
             sourceToken = try Token.find("source-token", given: [url.sourceToken])
             guard let found = url.resolve() else {

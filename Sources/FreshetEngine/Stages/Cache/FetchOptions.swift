@@ -24,14 +24,14 @@ enum FetchOptions {
         } else if !text.isEmpty {
             let kind = StageParameter("from", .seconds, default: "", "")
             guard text.hasPrefix("-"),
-                case .duration(let span)? = try? ParameterReader.read(
+                case .duration(let duration)? = try? ParameterReader.read(
                     String(text.dropFirst()), as: kind, of: "")
             else {
                 throw .usage(
                     "\(arguments.descriptor.name): from must be start, or a time ago such as -30s or -5m, not '\(text)'"
                 )
             }
-            plan.from = .back(span)
+            plan.from = .back(duration)
         }
         if arguments.flag("heal") { plan.healTimeout = arguments.duration("heal-for") ?? .zero }
         plan.transport = FetchPlan.Transport(rawValue: arguments.text("transport")) ?? .auto

@@ -210,12 +210,12 @@ final class PacketStore: PacketArchive {
     /// Removes the oldest files that the limits do not keep; false when there is no space for another file.
     private func evict() -> Bool {
         guard let limits else { return false }
-        var span = epochs.reduce(0) { $0 + $1.milliseconds }
+        var duration = epochs.reduce(0) { $0 + $1.milliseconds }
         var count = epochs.reduce(0) { $0 + $1.chunks.count }
         while let epoch = epochs.first?.epoch, let oldest = epochs.first?.chunks.first?.index {
             let isFull = (count + 1) * ChunkFile.byteCount > limits.byteCount
-            span -= epochs[0].milliseconds(ofChunkAt: 0)
-            guard isFull || count > 1 && span >= limits.keep.count / 1_000_000 else { break }
+            duration -= epochs[0].milliseconds(ofChunkAt: 0)
+            guard isFull || count > 1 && duration >= limits.keep.count / 1_000_000 else { break }
             if let reader, reader.epoch == epoch, reader.number / ChunkFile.slotCount <= oldest {
                 return !isFull
             }

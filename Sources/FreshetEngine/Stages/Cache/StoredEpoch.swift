@@ -84,9 +84,9 @@ struct StoredEpoch {
 
     /// The stream's mean rate; 0 until two seconds are held.
     var bytesPerSecond: Int {
-        let span = Int(milliseconds)
-        guard span >= 2000, let holding, noted.count > 0 else { return 0 }
-        return Int(holding.last - holding.first) * (noted.byteCount / noted.count) / (span / 100) * 10
+        let duration = Int(milliseconds)
+        guard duration >= 2000, let holding, noted.count > 0 else { return 0 }
+        return Int(holding.last - holding.first) * (noted.byteCount / noted.count) / (duration / 100) * 10
     }
 
     /// The oldest and newest packets; `nil` when there is none.

@@ -40,17 +40,17 @@ package struct AnnouncedStream: Sendable {
         let address = SocketAddress(stream.address.text, port: stream.port)
         group = address?.isMulticast == true && stream.transport != .tree ? address : nil
         let scheme = [.rtp: "rtp", .udp: "udp", .tree: "freshet"][stream.transport] ?? ""
-        let place = address?.description ?? "\(stream.address.text):\(stream.port)"
+        let endpoint = address?.description ?? "\(stream.address.text):\(stream.port)"
         let source = group == nil ? nil : stream.sources.first.flatMap { SocketAddress($0, port: 0) }
         let sender = source.map { $0.family == .ipv6 ? "[\($0.host)]" : $0.host } ?? ""
-        playerURL = stream.transport == .tree ? nil : "\(scheme)://\(sender)@\(place)"
+        playerURL = stream.transport == .tree ? nil : "\(scheme)://\(sender)@\(endpoint)"
         // Of an announced rtp:// URL, only the signer is used.
         let signer = try? stream.freshetURL.flatMap { url in
             let parts = try URLParts(url)
             return try parts.options().first { $0.key == "signer" }.map { try parts.signer(String($0.value)) }
         }
         let options = [source.map { "source=" + $0.host }, signer.map { "signer=" + $0 }].compactMap { $0 }
-        directURL = "\(scheme)://\(place)" + (options.isEmpty ? "" : "?" + options.joined(separator: "&"))
+        directURL = "\(scheme)://\(endpoint)" + (options.isEmpty ? "" : "?" + options.joined(separator: "&"))
     }
 
     /// The URL that Freshet opens: the tree's, or else the destination.

@@ -98,8 +98,8 @@ final class PushConnection: @unchecked Sendable {
         status.withLock { $0.hasEnded = true }
     }
 
-    private func sleep(_ span: Nanoseconds, unless isOver: () -> Bool = { false }) {
-        let deadline = MonotonicClock.now + span
+    private func sleep(_ duration: Nanoseconds, unless isOver: () -> Bool = { false }) {
+        let deadline = MonotonicClock.now + duration
         while !isOver(), !MediaInterrupt.isRequested, MonotonicClock.now < deadline { usleep(50_000) }
     }
 

@@ -11,7 +11,7 @@ package struct ReceiveOptions {
         case on, off
     }
 
-    /// Where to listen: one place, or several by which one stream comes.
+    /// Where to listen: one address, or several by which one stream comes.
     var urls: [StreamURL]
     var interface: String?
     var source: SocketAddress?
@@ -82,7 +82,7 @@ package struct ReceiveOptions {
                     + "that retransmissions take; default: the URL's, or 200ms"),
         ] + CongestionParameters.all
 
-    /// The places that `text` names, joined by commas.
+    /// The URLs that `text` names, joined by commas.
     package static func urls(_ text: String) throws(StageError) -> [StreamURL] {
         var urls: [StreamURL] = []
         for part in StreamURL.split(list: text) { urls.append(try StreamURL(part)) }

@@ -36,9 +36,9 @@ enum ReceiveSource {
         if URLParts.hasSigner(arguments.text("url")), !URLParts.hasSigner(url) {
             throw .usage("the source has signer=, so the fallback '\(url)' needs one too")
         }
-        let place: any ReceiveVariant.Type =
+        let variant: any ReceiveVariant.Type =
             scheme == "freshet" ? TreeReceiveVariant.self : MulticastReceiveVariant.self
-        let descriptor = place.descriptor
+        let descriptor = variant.descriptor
         // These describe the first stream.
         let own = ["url", "group", "protocol", "source", "fallback", "standby", "token-file"]
         var texts = arguments.givenTexts.filter {
@@ -54,7 +54,7 @@ enum ReceiveSource {
             }
         }
         let derived = try StageArguments(descriptor: descriptor, texts: texts + [("url", spelled)])
-        return try place.source(derived.hosted(by: arguments.host))
+        return try variant.source(derived.hosted(by: arguments.host))
     }
 
     /// What a ``Receiver`` needs to know of it.

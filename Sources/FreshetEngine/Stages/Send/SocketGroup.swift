@@ -67,8 +67,8 @@ final class SocketGroup {
             queue.replaceSocket(of: channel, by: socket)
             self.egress = egress
         } catch { return false }
-        let place = egress.source?.host ?? requests[0].interface ?? ""
-        context.report(.notice("sends from \(place) now, for this host's addresses have changed"))
+        let origin = egress.source?.host ?? requests[0].interface ?? ""
+        context.report(.notice("sends from \(origin) now, for this host's addresses have changed"))
         return true
     }
 

@@ -81,10 +81,11 @@ struct DispersionProbe {
         let bits =
             UInt64(came.count - 1)
             * UInt64(LinkMessage.probePacketByteCount + DispersionProbe.headerByteCount) * 8
-        let span = last - first
+        let duration = last - first
         // Bits a nanosecond, times a million.
         let rate =
-            span == 0 ? UInt64(DispersionProbe.kilobitLimit) : bits * 1_000_000 / max(1, min(span, 1 << 40))
+            duration == 0
+            ? UInt64(DispersionProbe.kilobitLimit) : bits * 1_000_000 / max(1, min(duration, 1 << 40))
         results.append(UInt32(clamping: min(rate, UInt64(DispersionProbe.kilobitLimit))))
     }
 

@@ -55,9 +55,9 @@ struct LocationSurvey {
         roundsLeft -= 1
         due = now + LocationSurvey.pause
         var round: [(address: PeerAddress, nonce: UInt64)] = []
-        for place in landmarks.indices {
-            greetings[place] = (random.next(), now)
-            round.append((landmarks[place].address, greetings[place].nonce))
+        for index in landmarks.indices {
+            greetings[index] = (random.next(), now)
+            round.append((landmarks[index].address, greetings[index].nonce))
         }
         return round
     }
@@ -65,20 +65,20 @@ struct LocationSurvey {
     private mutating func finish(now: Instant) {
         due = nil
         samples.removeAll { now - $0.reportedAt > LocationSurvey.memory }
-        for place in landmarks.indices where shortest[place] < .max {
-            let landmark = landmarks[place]
-            note(shortest[place], to: landmark.coordinate, at: landmark.address, now: now, isShortest: true)
+        for index in landmarks.indices where shortest[index] < .max {
+            let landmark = landmarks[index]
+            note(shortest[index], to: landmark.coordinate, at: landmark.address, now: now, isShortest: true)
         }
         landmarks = []
     }
 
     /// A COOKIE with `nonce` came from `address`; false when it answers no greeting of a survey.
     mutating func noteAnswer(_ nonce: UInt64, from address: PeerAddress, now: Instant) -> Bool {
-        for place in landmarks.indices
-        where greetings[place].nonce == nonce && landmarks[place].address == address && nonce != 0 {
-            let took = Int32(clamping: max(1, (now - greetings[place].sent).count / 1_000))
-            shortest[place] = min(shortest[place], took)
-            greetings[place].nonce = 0
+        for index in landmarks.indices
+        where greetings[index].nonce == nonce && landmarks[index].address == address && nonce != 0 {
+            let took = Int32(clamping: max(1, (now - greetings[index].sent).count / 1_000))
+            shortest[index] = min(shortest[index], took)
+            greetings[index].nonce = 0
             return true
         }
         return false
@@ -90,11 +90,11 @@ struct LocationSurvey {
         isShortest: Bool = false
     ) {
         guard coordinate.isSane, coordinate.errorPerMille < 1000 else { return }
-        if let place = samples.firstIndex(where: { $0.address == address }) {
-            let old = samples[place].roundTrip
-            samples[place].coordinate = coordinate
-            samples[place].reportedAt = now
-            samples[place].roundTrip =
+        if let index = samples.firstIndex(where: { $0.address == address }) {
+            let old = samples[index].roundTrip
+            samples[index].coordinate = coordinate
+            samples[index].reportedAt = now
+            samples[index].roundTrip =
                 isShortest || roundTrip < old ? roundTrip : old + (roundTrip - old) / 8
             return
         }
@@ -107,27 +107,27 @@ struct LocationSurvey {
         }
     }
 
-    /// Fits `place` to the next `steps` samples.
-    mutating func fit(_ place: inout NetworkCoordinate, steps: Int, random: inout PRNG) {
+    /// Fits `position` to the next `steps` samples.
+    mutating func fit(_ position: inout NetworkCoordinate, steps: Int, random: inout PRNG) {
         guard !samples.isEmpty else { return }
         for _ in 0..<steps {
             nextFit = (nextFit + 1) % samples.count
-            place.learn(
+            position.learn(
                 roundTripMicroseconds: samples[nextFit].roundTrip, to: samples[nextFit].coordinate,
                 random: &random)
         }
     }
 
-    /// Where all samples together say that the node is: fitted from `place`, and from where the nearest of them is, since
+    /// The coordinate that fits all samples: fitted from `position`, and from where the nearest of them is, since
     /// a spring may rest on the wrong side of the others.
-    mutating func settle(from place: NetworkCoordinate, random: inout PRNG) -> NetworkCoordinate {
-        guard let nearest = samples.min(by: { $0.roundTrip < $1.roundTrip }) else { return place }
+    mutating func settle(from position: NetworkCoordinate, random: inout PRNG) -> NetworkCoordinate {
+        guard let nearest = samples.min(by: { $0.roundTrip < $1.roundTrip }) else { return position }
         var start = nearest.coordinate
         start.height = min(start.height, nearest.roundTrip / 2)
-        start.errorPerMille = place.errorPerMille
-        var best = place
+        start.errorPerMille = position.errorPerMille
+        var best = position
         var least = Int64.max
-        for begin in [place, start] {
+        for begin in [position, start] {
             var fitted = begin
             fit(&fitted, steps: LocationSurvey.settleRounds * samples.count, random: &random)
             fitted = average(from: fitted, random: &random)
@@ -144,8 +144,8 @@ struct LocationSurvey {
     private static let settleRounds = 20
 
     /// The spring goes on swinging a little: where it is on average.
-    private mutating func average(from place: NetworkCoordinate, random: inout PRNG) -> NetworkCoordinate {
-        var swinging = place
+    private mutating func average(from position: NetworkCoordinate, random: inout PRNG) -> NetworkCoordinate {
+        var swinging = position
         var sum: (x: Int64, y: Int64, height: Int64) = (0, 0, 0)
         let count = Int64(LocationSurvey.averageRounds * samples.count)
         for _ in 0..<count {
@@ -162,11 +162,11 @@ struct LocationSurvey {
 
     private static let averageRounds = 8
 
-    /// How far off the samples are from `place`, on average, in thousandths of the round trip.
-    private func missPerMille(of place: NetworkCoordinate) -> Int64 {
+    /// How far off the samples are from `position`, on average, in thousandths of the round trip.
+    private func missPerMille(of position: NetworkCoordinate) -> Int64 {
         var sum: Int64 = 0
         for sample in samples {
-            let miss = abs(Int64(place.distance(to: sample.coordinate)) - Int64(sample.roundTrip))
+            let miss = abs(Int64(position.distance(to: sample.coordinate)) - Int64(sample.roundTrip))
             sum += min(1000, 1000 * miss / Int64(max(1, sample.roundTrip)))
         }
         return sum / Int64(max(1, samples.count))

@@ -31,11 +31,11 @@ struct Punches {
 
     /// The next one at `now`; `nil` when there is none.
     mutating func next(now: Instant) -> PeerAddress? {
-        guard deadline != nil, let place = pending.firstIndex(where: { $0.due <= now }) else { return nil }
-        let address = pending[place].address
-        pending[place].left -= 1
-        pending[place].due = now + Punches.interval
-        if pending[place].left < 0 { pending.remove(at: place) }
+        guard deadline != nil, let index = pending.firstIndex(where: { $0.due <= now }) else { return nil }
+        let address = pending[index].address
+        pending[index].left -= 1
+        pending[index].due = now + Punches.interval
+        if pending[index].left < 0 { pending.remove(at: index) }
         return address
     }
 }

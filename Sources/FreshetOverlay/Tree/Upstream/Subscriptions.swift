@@ -3,7 +3,7 @@ import FreshetWire
 
 /// Opens and closes links to parents and backups, and requests and leaves stripes on them.
 struct Subscriptions {
-    private var leaves = Farewells()
+    private var leaves = PendingLeaves()
     /// While set, requests wait so that each parent gets one for all stripes, and unused links stay open.
     var isBatching = false
 

@@ -48,9 +48,9 @@ public struct LossNotice: Equatable, Sendable {
 extension RTCPPacket {
     /// Entry `index` of a loss notice; `nil` past the last.
     public func noticeEntry(at index: Int) -> NACKEntry? {
-        let place = LossNotice.headerByteCount &+ 4 &* index
-        guard index >= 0, index < LossNotice.entryLimit, place &+ 4 <= bytes.byteCount else { return nil }
-        return NACKEntry(packetID: bytes.uint16(at: place), lostMask: bytes.uint16(at: place &+ 2))
+        let offset = LossNotice.headerByteCount &+ 4 &* index
+        guard index >= 0, index < LossNotice.entryLimit, offset &+ 4 <= bytes.byteCount else { return nil }
+        return NACKEntry(packetID: bytes.uint16(at: offset), lostMask: bytes.uint16(at: offset &+ 2))
     }
 }
 

@@ -1,9 +1,9 @@
 import FreshetCore
 import FreshetWire
 
-/// LEAVE is not answered, and a lost one has the old parent send to nobody for seconds: it is said three times.
-struct Farewells {
-    private struct Farewell {
+/// LEAVE is not answered, and a lost one has the old parent send to nobody for seconds: it is sent three times.
+struct PendingLeaves {
+    private struct Leave {
         var address: PeerAddress
         var token: UInt32
         var stripes: StripeSet
@@ -18,7 +18,7 @@ struct Farewells {
     /// More at once are said once only.
     static let limit = 64
 
-    private var pending: [Farewell] = [] { didSet { due = pending.lazy.map(\.due).min() } }
+    private var pending: [Leave] = [] { didSet { due = pending.lazy.map(\.due).min() } }
 
     /// When one is to be said again; `nil` when none is.
     private(set) var due: Instant?
@@ -27,11 +27,11 @@ struct Farewells {
     mutating func note(
         _ stripes: StripeSet, to address: PeerAddress, token: UInt32, keepsSlot: Bool, now: Instant
     ) {
-        if pending.count >= Farewells.limit { return }
+        if pending.count >= PendingLeaves.limit { return }
         pending.append(
-            Farewell(
+            Leave(
                 address: address, token: token, stripes: stripes, keepsSlot: keepsSlot,
-                left: Farewells.repeatCount, due: now + Farewells.interval))
+                left: PendingLeaves.repeatCount, due: now + PendingLeaves.interval))
     }
 
     /// `stripes` are wanted of `address` after all: nothing more is said of them.
@@ -44,14 +44,14 @@ struct Farewells {
 
     /// One that is to be said again at `now`; `nil` when there is none.
     mutating func next(now: Instant) -> (message: LinkMessage, address: PeerAddress)? {
-        guard due != nil, let place = pending.firstIndex(where: { $0.due <= now }) else { return nil }
-        let farewell = pending[place]
-        pending[place].left -= 1
-        pending[place].due = now + Farewells.interval
-        if farewell.left <= 1 { pending.remove(at: place) }
+        guard due != nil, let index = pending.firstIndex(where: { $0.due <= now }) else { return nil }
+        let leave = pending[index]
+        pending[index].left -= 1
+        pending[index].due = now + PendingLeaves.interval
+        if leave.left <= 1 { pending.remove(at: index) }
         return (
-            .leave(token: farewell.token, stripes: farewell.stripes, keepsSlot: farewell.keepsSlot),
-            farewell.address
+            .leave(token: leave.token, stripes: leave.stripes, keepsSlot: leave.keepsSlot),
+            leave.address
         )
     }
 }
