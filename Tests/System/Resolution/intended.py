@@ -56,6 +56,8 @@ def of_received_input(old, new):
         return "send reads a relay tree"
     if "is live, so it cannot be used with --loop or --start" in new.errors:
         return "send refuses --loop and --start with a stream URL before it opens that, and not after"
+    if re.search("a (header|User-Agent) needs an HTTP", new.errors):
+        return "send refuses --header and --user-agent with a stream URL in check too, and not only in a run"
     if "send: --latency needs" in old.errors:
         return "send's --latency applies to a received input"
     if old.status == new.status == 0 and later_stages(old) == later_stages(new):

@@ -51,6 +51,8 @@ struct ChainTests {
     @Test(arguments: [
         ("send rtp://239.77.1.1:5004?interfce=lo --name a", "did you mean interface"),
         ("send rtp://239.77.1.1:5004 --name a --loop", "is live"),
+        ("send rtp://239.77.1.1:5004 --name a --header A:b", "a header needs an HTTP URL"),
+        ("send freshet://127.0.0.1:9/a --name a --user-agent a", "a User-Agent needs an HTTP or RTSP URL"),
         ("send a.ts freshet://127.0.0.1:9/a --name a", "must be the only input"),
         ("send a.mp4 --to b.ts --duration 1", "; add your other options to: freshet record a.mp4 b.ts"),
         ("run demux --input a.ts ! stdout", "--input must come after the last stage"),
