@@ -16,11 +16,21 @@ enum DestinationAdvice {
             else { continue }
             let line = ["freshet", commands[0], sources[0]] + option + [destination]
             let reason = error.message.split(separator: "; ").first ?? ""
-            let lead =
-                arguments.given.count { $0.name != "dry-run" } > 2 ? "add your other options to" : "use"
+            let others = arguments.given.filter {
+                !["input", "source", "dry-run"].contains($0.name) && $0.text != destination
+            }
+            let lead = lead(to: commands[0], otherOptions: others.map(\.name))
             return .usage("\(reason); \(lead): " + line.map(ShellWord.quotedIfNeeded).joined(separator: " "))
         }
         return error
+    }
+
+    /// The words before the command line of `command`. They say what becomes of the user's other options.
+    private static func lead(to command: String, otherOptions: [String]) -> String {
+        let syntax = Command.all.first { $0.name == command }?.syntax()
+        let unknown = Set(otherOptions).filter { syntax?[$0] == nil }.sorted().map { "--" + $0 }
+        if !unknown.isEmpty { return "\(command) takes it, but not \(unknown.joined(separator: " or "))" }
+        return otherOptions.isEmpty ? "use" : "add your other options to"
     }
 
     /// The commands that take `destination`, and the words that the first of them needs before it.

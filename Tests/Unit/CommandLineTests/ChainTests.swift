@@ -55,6 +55,14 @@ struct ChainTests {
         ("send freshet://127.0.0.1:9/a --name a --user-agent a", "a User-Agent needs an HTTP or RTSP URL"),
         ("send a.ts freshet://127.0.0.1:9/a --name a", "must be the only input"),
         ("send a.mp4 --to b.ts --duration 1", "; add your other options to: freshet record a.mp4 b.ts"),
+        (
+            "send a.mp4 --to b.ts --duration 1 --loop",
+            "; record takes it, but not --loop: freshet record a.mp4"
+        ),
+        (
+            "send a.mp4 --to b.ts --to udp://127.0.0.1:9",
+            "; record takes it, but not --to: freshet record a.mp4"
+        ),
         ("run demux --input a.ts ! stdout", "--input must come after the last stage"),
         ("run --quiet demux input=a.ts ! stdout", "--quiet must come after the last stage"),
         ("watch sap:News", "does not listen"),
