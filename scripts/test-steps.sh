@@ -7,7 +7,7 @@ source scripts/test-build.sh
 # shellcheck disable=SC2034 # scripts/test reads it.
 declare -A builds_of=(
     [unit]=build [repository]=build [reference]=build [clip]=build [host]=system-build [races]=races-build
-    [example-core]=system-build [resolution]=release-build
+    [example-core]=system-build [resolution]=release-build [routers]=release-build
     [allocations]=release-build [package]=release-build [releases]=release-build [bench]=release-build
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
@@ -149,6 +149,7 @@ step-protection() {
 step-protection-core() {
     Tests/System/Protection/sweep.py "$release_program" 1 100 && Tests/System/Protection/past.py "$release_program" seed_{1,2,3}
 }
+step-routers() { Tests/System/Routers/jobs.py "$release_program"; }
 step-readme() {
     scripts/ordinary-host scripts/demo && scripts/ordinary-host Tests/System/Scripts/readme.py "$release_program"
 }
