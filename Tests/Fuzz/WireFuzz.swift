@@ -54,6 +54,10 @@ private func fuzzSignature(_ bytes: RawSpan) {
 
 private func fuzzRTCP(_ bytes: RawSpan, allowsReducedSize: Bool) {
     if let packet = GroupRetransmission.packet(in: bytes) { precondition(packet.byteCount < bytes.byteCount) }
+    if let half = RetransmissionHalf(in: bytes) {
+        precondition(half.payload(in: bytes).byteCount < bytes.byteCount)
+    }
+    _ = SourceStatus(bytes)
     if let notice = BridgeNotice(in: bytes) { precondition(notice.rank <= 15 * StripeSet.countLimit) }
     if PaddingMessage(in: bytes) != nil { precondition(bytes.byteCount >= 28) }
     guard var packets = CompoundPacket(parsing: bytes, allowsReducedSize: allowsReducedSize) else { return }
@@ -61,6 +65,7 @@ private func fuzzRTCP(_ bytes: RawSpan, allowsReducedSize: Bool) {
     while let packet = packets.next() {
         count += 1
         precondition(packet.bytes.byteCount >= 4 && packet.bytes.byteCount <= bytes.byteCount)
+        if NackConfirmation(packet) != nil { _ = packet.noticeEntry(at: 0) }
         let report = SenderReport(packet)
         precondition(report == nil || packet.kind == 200)
         for index in 0..<packet.reportBlockCount { precondition(packet.reportBlock(at: index) != nil) }

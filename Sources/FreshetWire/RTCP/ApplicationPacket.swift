@@ -33,7 +33,11 @@ public struct Heartbeat: Equatable, Sendable {
         public static let isEnding = Flags(rawValue: 1 << 0)
         /// The source keeps what it sent for a while and retransmits it on request.
         public static let retransmits = Flags(rawValue: 1 << 1)
-        static let known: Flags = [.isEnding, .retransmits]
+        /// The source answers a group member's NACK with a ``NackConfirmation`` on request.
+        package static let confirmsNacks = Flags(rawValue: 1 << 2)
+        /// The source has sent FEC since its last heartbeat.
+        package static let hasFEC = Flags(rawValue: 1 << 3)
+        static let known: Flags = [.isEnding, .retransmits, .confirmsNacks, .hasFEC]
     }
 
     /// The source, retransmission bit clear.
@@ -44,6 +48,9 @@ public struct Heartbeat: Equatable, Sendable {
     public var highestSequence: Int64
     /// Packets sent in this epoch, retransmissions not counted.
     public var packetCount: UInt64
+    /// The time since the epoch's first packet, rounded up to 10 ms; 0 if the source does not say. 65,535 stands for any
+    /// longer time.
+    package var ageCentiseconds: UInt16 = 0
 
     /// A heartbeat of these values.
     public init(ssrc: UInt32, flags: Flags = [], highestSequence: Int64, packetCount: UInt64) {
@@ -75,6 +82,7 @@ public struct Heartbeat: Equatable, Sendable {
         }
         ssrc = bytes.uint32(at: 4)
         flags = Flags(rawValue: bytes.uint8(at: 13)).intersection(.known)
+        ageCentiseconds = bytes.uint16(at: 14)
         highestSequence = Int64(bitPattern: bytes.uint64(at: 16))
         packetCount = bytes.uint64(at: 24)
     }

@@ -85,7 +85,7 @@ public struct CompoundWriter: ~Copyable, ~Escapable {
         writer.write(Heartbeat.name)
         writer.write(Heartbeat.protocolVersion)
         writer.write(heartbeat.flags.rawValue)
-        writer.write(0 as UInt16)
+        writer.write(heartbeat.ageCentiseconds)
         writer.write(UInt64(bitPattern: heartbeat.highestSequence))
         writer.write(heartbeat.packetCount)
     }

@@ -9,6 +9,9 @@ public struct RetransmissionMark: Sendable {
     /// For a source that nothing has come from.
     @inlinable public init() {}
 
+    /// True when `ssrc` marks a retransmission, by what the source has sent so far.
+    package func isRetransmission(_ ssrc: UInt32) -> Bool { hasSeenOriginal && ssrc & 1 != 0 }
+
     /// True when a packet of the source with `ssrc` in its header is a retransmission.
     @inlinable public mutating func read(_ ssrc: UInt32) -> Bool {
         if ssrc & 1 == 0 {

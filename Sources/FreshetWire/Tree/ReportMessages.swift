@@ -223,6 +223,8 @@ public struct DeliveryReport: Equatable, Sendable {
     public var repairedCount: UInt32 = 0
     /// Packets in which a source has found its transport stream damaged.
     package var damagedCount: UInt32 = 0
+    /// The length of the longest RTP packet that a source has sent.
+    package var packetByteCount: UInt16 = 0
     /// By which paths it came.
     package var paths = PathReport()
 
@@ -234,6 +236,7 @@ public struct DeliveryReport: Equatable, Sendable {
         latencyMilliseconds = try fields.integer("latency", in: 0...UInt32.max, default: 0)
         lostCount = try fields.integer("lost", in: 0...UInt32.max, default: 0)
         damagedCount = try fields.integer("damaged", in: 0...UInt32.max, default: 0)
+        packetByteCount = try fields.integer("packetBytes", in: 0...UInt16.max, default: 0)
         paths = try PathReport(fields)
         repairedCount = try fields.integer("repaired", in: 0...UInt32.max, default: 0)
     }
@@ -243,6 +246,7 @@ public struct DeliveryReport: Equatable, Sendable {
         if latencyMilliseconds != 0 { writer.member("latency", latencyMilliseconds) }
         if lostCount != 0 { writer.member("lost", lostCount) }
         if damagedCount != 0 { writer.member("damaged", damagedCount) }
+        if packetByteCount != 0 { writer.member("packetBytes", packetByteCount) }
         if paths != PathReport() { paths.write(into: &writer) }
         if repairedCount != 0 { writer.member("repaired", repairedCount) }
     }

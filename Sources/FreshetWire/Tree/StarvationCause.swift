@@ -10,7 +10,7 @@ package enum StarvationCause: String, CaseIterable, Sendable {
         case .sourceUplink: "the source's uplink is full, and no member can forward more"
         case .siteUplink: "the site's uplink is full, and no member of the site has a free slot"
         case .parentUplink: "the parent's uplink is too slow"
-        case .unreachable: "no parent's packets arrive; UDP may be blocked"
+        case .unreachable: "no parent's packets arrive; UDP may be blocked, or the path's MTU too small"
         case .upstream: "the parent has nothing to forward"
         }
     }

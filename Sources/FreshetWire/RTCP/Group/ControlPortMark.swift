@@ -5,6 +5,10 @@
 package struct ControlPortMark: Equatable, Sendable {
     /// The requester.
     package var senderSSRC: UInt32
+    /// The source is to send a ``NackConfirmation``.
+    package var wantsConfirmation = false
+    /// The retransmissions are to come as ``RetransmissionHalf``s.
+    package var wantsHalves = false
 
     /// A mark by `senderSSRC`.
     package init(senderSSRC: UInt32) { self.senderSSRC = senderSSRC }
@@ -20,6 +24,8 @@ package struct ControlPortMark: Equatable, Sendable {
             return nil
         }
         senderSSRC = packet.bytes.uint32(at: 4)
+        wantsConfirmation = packet.bytes.uint8(at: 13) & 1 != 0
+        wantsHalves = packet.bytes.uint8(at: 13) & 2 != 0
     }
 }
 
@@ -28,7 +34,9 @@ extension CompoundWriter {
     @_lifetime(self: copy self)
     package mutating func write(_ mark: ControlPortMark) {
         let total = ControlPortMark.byteCount
-        guard beginSecondSeries(ControlPortMark.subtype, ssrc: mark.senderSSRC, flags: 0, byteCount: total)
+        let flags: UInt8 = (mark.wantsConfirmation ? 1 : 0) | (mark.wantsHalves ? 2 : 0)
+        guard
+            beginSecondSeries(ControlPortMark.subtype, ssrc: mark.senderSSRC, flags: flags, byteCount: total)
         else {
             return
         }

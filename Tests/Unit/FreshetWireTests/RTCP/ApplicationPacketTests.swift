@@ -30,7 +30,8 @@ import Testing
         wire.bytes[3] = 8
         wire.bytes[13] = 0xFF
         wire.bytes += [1, 2, 3, 4]
-        #expect(wire.firstPacket { Heartbeat($0) }?.flags == [.isEnding, .retransmits])
+        #expect(
+            wire.firstPacket { Heartbeat($0) }?.flags == [.isEnding, .retransmits, .confirmsNacks, .hasFEC])
     }
 
     @Test func otherMessagesAreNotHeartbeats() {
