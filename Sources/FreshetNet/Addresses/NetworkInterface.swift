@@ -1,4 +1,5 @@
 import CLinux
+package import FreshetWire
 
 /// A network interface of this host, as it is when asked for.
 public struct NetworkInterface: Sendable {
@@ -14,6 +15,9 @@ public struct NetworkInterface: Sendable {
     public let isMulticast: Bool
     /// Its addresses, port 0.
     public internal(set) var addresses: [SocketAddress]
+
+    /// The prefixes of those addresses: the hosts that it reaches without a router.
+    package private(set) var prefixes: [AddressPrefix] = []
 
     /// Its first IPv4 address.
     public var ipv4Address: SocketAddress? { address(of: .ipv4) }
@@ -40,9 +44,7 @@ public struct NetworkInterface: Sendable {
             let index = interfaces.firstIndex { $0.index == entry.index }
             if index == nil { interfaces.append(NetworkInterface(entry)) }
             let last = index ?? interfaces.count - 1
-            if entry.address.length > 0 {
-                interfaces[last].addresses.append(SocketAddress(raw: entry.address).with(port: 0))
-            }
+            if entry.address.length > 0 { interfaces[last].addAddress(of: entry) }
         }
         return interfaces
     }
@@ -56,6 +58,16 @@ public struct NetworkInterface: Sendable {
         isLoopback = entry.flags & UInt32(CLINUX_INTERFACE_LOOPBACK) != 0
         isMulticast = entry.flags & UInt32(CLINUX_INTERFACE_MULTICAST) != 0
         addresses = []
+    }
+
+    private mutating func addAddress(of entry: clinux_interface) {
+        let address = SocketAddress(raw: entry.address).with(port: 0)
+        addresses.append(address)
+        guard entry.netmask.length > 0 else { return }
+        let ones = SocketAddress(raw: entry.netmask).ipBytes.reduce(0) { $0 + $1.nonzeroBitCount }
+        // DHCPv6 assigns addresses as /128, and the router advertises their link's /64.
+        let bitCount = address.family == .ipv4 ? 96 + ones : ones == 128 ? 64 : ones
+        prefixes.append(AddressPrefix(address.peerAddress, bitCount: bitCount))
     }
 
     /// The interface called `text`, or that has the address `text`.

@@ -12,7 +12,7 @@ package enum StreamURLOptions {
         ("control", "on|off", "RTCP on the next port (default on)"),
         ("signer", "KEY", "receiver: accept only packets signed with this key, which freshet keys prints"),
         ("max-age", "DURATION", "with signer=: drop packets signed longer ago (default 5min; 0: no limit)"),
-        ("dscp", "N", "sender: DSCP mark, 0 to 63"),
+        ("dscp", "N", "DSCP mark of all that is sent, NACKs and retransmissions too; 0 to 63"),
         ("loopback", "on|off", "sender: deliver multicast to this host too (default on)"),
         ("hello", "DURATION", "rist:// sender: how long to wait for the receiver before starting"),
     ]

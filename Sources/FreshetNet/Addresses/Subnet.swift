@@ -1,9 +1,11 @@
-/// The IP addresses that share their first bits. An IPv4 address and its IPv4-mapped form count as the same.
+import FreshetWire
+
+/// An address prefix as people write it. An IPv4 address and its IPv4-mapped form count as the same.
 package struct Subnet: Hashable, Sendable {
-    private let high: UInt64
-    private let low: UInt64
+    private let prefix: AddressPrefix
+
     /// Counted in the 128 bits of ``SocketAddress/mapped``.
-    package let bitCount: Int
+    package var bitCount: Int { prefix.bitCount }
 
     /// Reads `ADDRESS` or `ADDRESS/BITS`.
     package init?(_ text: String) {
@@ -13,17 +15,9 @@ package struct Subnet: Hashable, Sendable {
         guard let bits = parts.count == 2 ? Int(parts[1]) : width, (0...width).contains(bits) else {
             return nil
         }
-        bitCount = 128 - width + bits
-        high = address.mapped.high & ~(UInt64.max >> bitCount)
-        low = address.mapped.low & ~(UInt64.max >> max(0, bitCount - 64))
+        prefix = AddressPrefix(address.peerAddress, bitCount: 128 - width + bits)
     }
 
     /// True when `address` is in the subnet.
-    package func contains(_ address: SocketAddress) -> Bool {
-        let other = address.mapped
-        let sharedCount =
-            other.high == high
-            ? 64 + (other.low ^ low).leadingZeroBitCount : (other.high ^ high).leadingZeroBitCount
-        return sharedCount >= bitCount
-    }
+    package func contains(_ address: SocketAddress) -> Bool { prefix.contains(address.peerAddress) }
 }

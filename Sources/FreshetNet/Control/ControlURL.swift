@@ -19,6 +19,8 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
     public var sourceToken: String
     /// `signer=`: the public key that the stream is signed with.
     package var signer: String?
+    /// `dscp=`: the differentiated services code point of what this member sends by UDP.
+    package var dscp: Int?
     /// The hosts after the first, where the URL names several coordinators: `freshet://HOST:PORT,HOST:PORT/NAME`.
     package var otherEndpoints: [ControlEndpoint] = []
 
@@ -50,6 +52,7 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
         ("signer", "KEY", "accept only packets signed with this key, which freshet keys prints"),
         ("token", "TOKEN", "access token, if the stream needs one"),
         ("source", "TOKEN", "the source's token; only in the URL for the sender"),
+        ("dscp", "N", "DSCP mark of the media, NACKs and retransmissions that this host sends; 0 to 63"),
     ]
 
     /// The URL in `text`.
@@ -127,6 +130,7 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
         case "signer": signer = try parts.signer(String(value))
         case "token": token = try ControlURL.unescapeToken(value, parts)
         case "source": sourceToken = try ControlURL.unescapeToken(value, parts)
+        case "dscp": dscp = try StreamURLOptions.number(String(value), 0...63, key, parts)
         default: throw parts.unknownOption(key, known: ControlURL.options.map(\.key))
         }
     }
@@ -166,6 +170,7 @@ public struct ControlURL: Equatable, Sendable, CustomStringConvertible {
         if let signer { query.append("signer=\(signer)") }
         if !token.isEmpty { query.append("token=\(PercentText.encode(token))") }
         if !sourceToken.isEmpty { query.append("source=\(PercentText.encode(sourceToken))") }
+        if let dscp { query.append("dscp=\(dscp)") }
         let text = "freshet://\(hosts)/\(PercentText.encode(name))"
         return query.isEmpty ? text : "\(text)?\(query.joined(separator: "&"))"
     }

@@ -177,21 +177,26 @@ final class DatagramFanOut {
             if part == parts.count { parts.append([]) }
             parts[part].append(destination)
         }
-        var local = clinux_address()
-        guard clinux_local_address(number, &local) == 0 else { return nil }
+        guard let local = localAddress else { return nil }
         let buffer = Int(clinux_send_buffer_size(number))
         var fanOuts: [DatagramFanOut] = []
         do {
             for part in parts {
                 let socket = try open()
                 _ = socket.setSendBuffer(max(buffer / parts.count, min(buffer, 1 << 17)))
-                try socket.bind(SocketAddress(raw: local), isShared: true)
+                try socket.bind(local, isShared: true)
                 let number = socket.number
                 fanOuts.append(
                     DatagramFanOut(socket, number: number, isConnected: false, part, channel: channel))
             }
         } catch { return nil }
         return fanOuts
+    }
+
+    /// The address that the socket sends from.
+    var localAddress: SocketAddress? {
+        var local = clinux_address()
+        return clinux_local_address(number, &local) == 0 ? SocketAddress(raw: local) : nil
     }
 
     /// Lets further sockets bind to this one's port, or stops that.

@@ -72,10 +72,11 @@ package struct ListeningSocket: ~Copyable {
         return try NetworkInterface.named(text).name
     }
 
-    /// Joins again; false when the interface is not there now. True too where there is no group.
-    package mutating func rejoin() -> Bool {
+    /// Joins again; false when the interface is not there now. True too where there is no group. Unless it `followsRoute`,
+    /// a socket without a named interface stays on the one that it has.
+    package mutating func rejoin(followsRoute: Bool = true) -> Bool {
         guard var joining = membership else { return true }
-        let isJoined = joining.rejoin(socket)
+        let isJoined = followsRoute ? joining.rejoin(socket) : joining.rejoinInPlace(socket)
         membership = joining
         return isJoined
     }

@@ -6,7 +6,7 @@ package final class MembershipActivity: Sendable {
     private let nanoseconds = Atomic<Int64>(.min)
 
     /// `nil` before the first packet.
-    var lastMedia: Instant? {
+    package var lastMedia: Instant? {
         let count = nanoseconds.load(ordering: .relaxed)
         return count == .min ? nil : .zero + Nanoseconds(count)
     }

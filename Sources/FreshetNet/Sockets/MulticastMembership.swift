@@ -83,6 +83,20 @@ public struct MulticastMembership: Sendable {
         return (try? join(socket)) != nil
     }
 
+    /// Leaves and joins again on the same interface, wherever the route leads now. If that interface is down or unknown,
+    /// this is ``rejoin(_:)``.
+    package mutating func rejoinInPlace(_ socket: borrowing UDPSocket) -> Bool {
+        guard interfaceName == nil, isJoined, interfaceIndex != 0, isInterfaceUp else {
+            return rejoin(socket)
+        }
+        leave(socket)
+        guard (try? change(socket.number, isJoin: true)) != nil else { return rejoin(socket) }
+        isJoined = true
+        block(socket.number)
+        MembershipTable.add(self, of: socket.number)
+        return true
+    }
+
     /// Joins if the membership has gone, as it does with its interface, and leaves one that stands as it is:
     /// not a packet is missed. False when the interface is not there now.
     public mutating func confirm(_ socket: borrowing UDPSocket) -> Bool {

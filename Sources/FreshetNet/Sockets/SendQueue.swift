@@ -120,6 +120,9 @@ package final class SendQueue {
     /// The destinations as they are now.
     package var destinations: [SendDestination] { fanOuts.flatMap(\.destinations) }
 
+    /// The addresses that its sockets send from.
+    package var localAddresses: [SocketAddress] { fanOuts.compactMap(\.localAddress) }
+
     // MARK: Sending
 
     /// True if no packet waits.

@@ -112,6 +112,9 @@ public struct UDPSocket: ~Copyable {
         }
     }
 
+    /// Unicast leaves as the routes say again.
+    package borrowing func clearUnicastInterface() { _ = clinux_unicast_interface(number, family.code, 0, 0) }
+
     /// The differentiated services code point of what is sent, 0 to 63 (RFC 2474).
     public borrowing func setDSCP(_ codePoint: Int) throws(SystemCallError) {
         try check("cannot set DSCP \(codePoint)") {

@@ -48,6 +48,7 @@ int clinux_interfaces(struct clinux_interface *interfaces, int capacity) {
         interface->index = index_of(entry, interfaces, count);
         interface->flags = flags_of(entry->ifa_flags);
         interface->address = address_of(entry->ifa_addr);
+        interface->netmask = address_of(entry->ifa_netmask);
     }
     freeifaddrs(list);
     return count;

@@ -188,6 +188,7 @@ struct clinux_interface {
     uint32_t flags;
     char name[16];
     struct clinux_address address;  // length 0: it has none
+    struct clinux_address netmask;
 };
 // One entry for each interface and address, at most `capacity`; gives how many there are in all.
 int clinux_interfaces(struct clinux_interface *interfaces, int capacity);
