@@ -27,10 +27,22 @@ public struct PacketInfo: Sendable {
     public var latencyMilliseconds: UInt16
     /// A `health` stage has found data missing or altered at this packet.
     @usableFromInline package var isDamaged: Bool
-    /// Freshet has muxed its transport stream, so nobody relies on it bit for bit.
-    @usableFromInline package var isRemuxed: Bool
+    /// The bits of ``isRemuxed`` and ``awaitsBeginning``.
+    @usableFromInline var marks: UInt8
     /// How often the source's sequence numbers had wrapped where `extendedSequence` began; `.min` while unknown.
     @usableFromInline package var sourceWraps: Int32
+
+    /// Freshet has muxed its transport stream, so nobody relies on it bit for bit.
+    package var isRemuxed: Bool {
+        get { marks & 1 != 0 }
+        set { marks = newValue ? marks | 1 : marks & ~1 }
+    }
+
+    /// The beginning of its stream is still being retransmitted, so a reorder buffer is not to start yet.
+    package var awaitsBeginning: Bool {
+        get { marks & 2 != 0 }
+        set { marks = newValue ? marks | 2 : marks & ~2 }
+    }
 
     /// The packet's 64-bit number as its source counts it, which is the same at every receiver and on every path. It is
     /// `nil` until a tree or a heartbeat has told it, and so for all packets of a sender other than Freshet.
@@ -51,7 +63,7 @@ public struct PacketInfo: Sendable {
         headerByteCount = 0
         latencyMilliseconds = 0
         isDamaged = false
-        isRemuxed = false
+        marks = 0
         sourceWraps = .min
     }
 }

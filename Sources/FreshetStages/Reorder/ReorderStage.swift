@@ -5,7 +5,8 @@ public import FreshetCore
 /// A packet in order is handed on at once. After a gap packets wait until the gap is filled, or until one of them has
 /// waited `latency` since it arrived; then the gap is given up. The very first packets wait for `latency` too, for those
 /// that were sent before and arrive after them, unless 2048 in a row have come in order: at hundreds of Mbit/s that spares
-/// megabytes. Packets without a sequence number pass as they are.
+/// megabytes. They wait longer while the receiving stage recovers the stream's beginning. Packets without a sequence number
+/// pass as they are.
 public struct ReorderStage: Stage, ~Copyable {
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
@@ -33,6 +34,8 @@ public struct ReorderStage: Stage, ~Copyable {
 
     private var latency: Nanoseconds
     private var startWait: Nanoseconds?
+    /// Until when the first packets wait for the retransmission of the stream's beginning.
+    private var beginningDeadline: Instant?
     private var buffer: ReorderBuffer
     private var deadline: Instant?
     private var gapExpiry = GapExpiry()
@@ -78,6 +81,7 @@ public struct ReorderStage: Stage, ~Copyable {
                 output.append(packet)
                 continue
             }
+            beginningDeadline = info.awaitsBeginning ? info.arrival + latency : nil
             let admission = buffer.admit(&input, counters: &context.counters)
             if admission == .full, let oldest = buffer.oldestArrival() {
                 capacityNotice.note(buffer.capacity, due: oldest.arrival + latency, context: &context)
@@ -135,6 +139,7 @@ public struct ReorderStage: Stage, ~Copyable {
             _ = buffer.settleSuspect(counters: &context.counters)
         }
         buffer.forceOrderlyStart()
+        let isComplete = isComplete && !awaitsBeginning(at: context.now)
         if isComplete, let start = startDeadline(), start.due <= context.now {
             buffer.force(through: start.position)
         }
@@ -152,6 +157,11 @@ public struct ReorderStage: Stage, ~Copyable {
         }
     }
 
+    private func awaitsBeginning(at now: Instant) -> Bool {
+        guard let beginningDeadline, now < beginningDeadline, let head = buffer.head else { return false }
+        return !head.isReady && buffer.isFirst(head.position)
+    }
+
     /// When the first packet of a stream has waited for `start`, if it is the next to go.
     private mutating func startDeadline() -> (position: Int64, due: Instant)? {
         guard let startWait, let head = buffer.head, !head.isReady, buffer.isFirst(head.position),
@@ -164,6 +174,7 @@ public struct ReorderStage: Stage, ~Copyable {
         context.counters[.queued] = buffer.heldCount
         let oldest = earliest(buffer.oldestArrival()?.arrival, buffer.suspectArrival)
         deadline = earliest(oldest.map { $0 + latency }, startDeadline()?.due)
+        if awaitsBeginning(at: context.now) { deadline = beginningDeadline }
         if mustLookAgain { deadline = deadline.map { max($0, context.now + Nanoseconds(1)) } }
         mustLookAgain = false
     }

@@ -16,6 +16,19 @@ import Testing
         #expect(bench.seen.map(\.instant) == [30, 30, 40, 900, 900].map(milliseconds))
     }
 
+    @Test func `the start waits beyond the latency while the beginning is retransmitted`() throws {
+        let bench = try StageBench(ReorderStage(latency: .milliseconds(50)))
+        for (sequence, time) in [(3, 0), (4, 40), (5, 80), (1, 120), (2, 130), (6, 160)] as [(Int64, Int64)] {
+            try bench.give(at: milliseconds(time)) { packet in
+                packet.info.flags = .hasSequence
+                packet.info.extendedSequence = sequence
+                packet.info.awaitsBeginning = sequence != 6
+            }
+        }
+        #expect(bench.seen.map(\.sequence) == [1, 2, 3, 4, 5, 6])
+        #expect(bench.seen.allSatisfy { $0.instant == milliseconds(160) })
+    }
+
     @Test func packetsInOrderPassAfterTheStart() throws {
         let bench = try StageBench(ReorderStage(latency: .milliseconds(50)))
         for index in 0..<100 { try bench.give(Int64(index), at: milliseconds(Int64(index))) }
