@@ -13,7 +13,7 @@ public enum GroupRole: UInt8, Sendable {
 
 /// How a member reports a loss.
 public enum GroupFeedback: UInt8, Sendable {
-    /// It multicasts its NACKs, which suppresses those of others.
+    /// It multicasts its NACKs on the source's link, and sends them to the source from beyond a router.
     case multicast
     /// It sends NACKs to the source alone: a plain RIST source, or a group on which only the source is heard.
     case unicast
@@ -82,6 +82,10 @@ public struct GroupConfiguration: Sendable {
     /// Who gets digests, or requests by unicast. Until it is given, the peer that the source's reports come
     /// from, or for digests the elected repairer.
     public var upstream: Peer?
+    /// With unicast feedback, NACKs that stay unanswered are sent to the group too.
+    var fallsBackToGroup = false
+    /// A requester's limit does not apply to so many packets at the beginning of a stream, which a router may drop.
+    var beginningCount: Int64 = 0
 
     /// The defaults, for a member `ssrc` of the group of `mediaSSRC`, whose gaps are given up after `latency`.
     public init(ssrc: UInt32, mediaSSRC: UInt32, latency: Nanoseconds) {

@@ -16,11 +16,15 @@ struct GroupGapDetector {
     /// Packets missing before the first one, and when that one arrived.
     typealias LeadingGap = (range: Range<Int64>, detected: Instant)
 
-    /// A member that lacks more packets at the start has joined a running stream, and has lost nothing.
+    /// A member that lacks more packets at the start has joined a running stream, unless it claims the beginning.
     private static var leadingLimit: Int64 { 128 }
+    /// A source keeps no more packets.
+    private static var claimLimit: Int64 { 1024 }
 
     /// The lowest packet and the first arrival, until a heartbeat says where the stream began.
     private var start: (sequence: Int64, arrival: Instant)?
+    /// This member was there when the stream began.
+    var claimsBeginning = false
     /// The highest sequence number known to have been sent.
     private(set) var highest: Int64?
 
@@ -63,10 +67,9 @@ struct GroupGapDetector {
     }
 
     private func leadingGap(from first: Int64, latency: Nanoseconds, now: Instant) -> LeadingGap? {
-        guard let start, first < start.sequence, start.sequence &- Self.leadingLimit <= first,
-            now - start.arrival < latency
-        else { return nil }
-        return (first..<start.sequence, start.arrival)
+        guard let start, first < start.sequence, now - start.arrival < latency else { return nil }
+        guard claimsBeginning || start.sequence &- Self.leadingLimit <= first else { return nil }
+        return (max(first, start.sequence &- Self.claimLimit)..<start.sequence, start.arrival)
     }
 
     /// The extended sequence number nearest to ``highest``; `nil` before the first packet.

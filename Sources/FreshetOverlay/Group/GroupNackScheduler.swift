@@ -85,6 +85,22 @@ struct GroupNackScheduler: ~Copyable {
         }
     }
 
+    /// A retransmission is about to fill its gap, if it has one. One from beyond this LAN shows how the feedback path
+    /// works.
+    func noteRetransmission(_ sequence: Int64, isLocal: Bool?, in session: inout GroupSession, now: Instant) {
+        guard let index = gaps.index(of: sequence), !(isLocal ?? (gaps[index].scope == .segment)) else {
+            return
+        }
+        let gap = gaps[index]
+        session.path.noteRetransmission()
+        guard gap.nackCount > 0 else { return }
+        if gap.heard == 0 {
+            session.path.noteAnswer(after: now - gap.firstNackTime)
+        } else {
+            session.path.noteSharedAnswer()
+        }
+    }
+
     /// An old packet arrived. Returns true if it was missing.
     mutating func fill(
         _ sequence: Int64, isRetransmission: Bool, isLocal: Bool?, in session: inout GroupSession,
@@ -104,6 +120,8 @@ struct GroupNackScheduler: ~Copyable {
             reorderWait = min(max(reorderWait, (now - gap.noticed) * 5 / 4), session.latency / 4)
         }
         close(index)
+        // The beginning is complete, and the stages downstream keep their latency again.
+        if openCount == 0 { session.graceEnd = Instant(nanoseconds: .min) }
         return true
     }
 
@@ -150,6 +168,7 @@ struct GroupNackScheduler: ~Copyable {
         if writer.hasWork,
             let datagram = writer.write(
                 &gaps, role: role, reorderWait: reorderWait, queueDelay: throttle.setting.queueDelay,
+                highest: highest,
                 into: &bytes, in: &session, now: now)
         {
             return datagram
@@ -170,10 +189,10 @@ struct GroupNackScheduler: ~Copyable {
             let before = gaps.count
             let gap = gaps[index]
             if gap.phase != .closed {
-                if now - gap.noticed >= session.latency {
+                if now >= session.deadline(of: gap) {
                     suppression.noteLoss(of: gap, now: now)
                     window.noteLoss(of: gap, in: session)
-                    session.counts.lost &+= 1
+                    session.noteLoss(of: gap, now: now)
                     close(index)
                 } else if gap.due <= now {
                     fireTimer(index, in: &session, now: now)
@@ -221,9 +240,11 @@ struct GroupNackScheduler: ~Copyable {
         // The requester with priority retries at once, which suppresses the others.
         let hasPriority = gap.betterHeard == 0
         if hasPriority, gap.scope == .group, gap.nackCount > 0, session.feedback == .multicast { return }
+        // Extra time for the beginning is for its retransmissions, and not for longer back-offs.
+        let slack = now < session.graceEnd ? session.latency / 4 : session.deadline(of: gap) - now
         let wait = backoff(
-            gap.scope, round: gap.rounds, wasNacked: wasNacked, maySkip: hasPriority,
-            slack: session.deadline(of: gap) - now, in: &session)
+            gap.scope, round: gap.rounds, wasNacked: wasNacked, maySkip: hasPriority, slack: slack,
+            in: &session)
         gap.due = now + wait
     }
 
@@ -238,6 +259,8 @@ struct GroupNackScheduler: ~Copyable {
         slack: Nanoseconds, in session: inout GroupSession
     ) -> Nanoseconds {
         if maySkip, role.skipsBackoff(scope, in: &session) { return .zero }
+        // A path that has never been answered needs time for the fallback.
+        let slack = scope == .group && session.path.isUntested ? min(slack, session.latency / 2) : slack
         let wait = window.draw(scope, round: round, wasNacked: wasNacked, slack: slack, in: &session)
         // Where losses are shared, the local repairer's loss notice gets time to arrive.
         let awaitsNotice = scope == .segment && round == 0 && role.areLossesShared

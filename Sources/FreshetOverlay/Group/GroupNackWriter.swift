@@ -19,10 +19,12 @@ struct GroupNackWriter {
     /// their back-off join a NACK once they are `reorderWait` old.
     mutating func write(
         _ gaps: inout GroupGaps, role: GroupRequesterRole, reorderWait: Nanoseconds, queueDelay: Nanoseconds,
-        into bytes: inout MutableRawSpan, in session: inout GroupSession, now: Instant
+        highest: Int64? = nil, into bytes: inout MutableRawSpan, in session: inout GroupSession, now: Instant
     ) -> GroupDatagram? {
         var entries = EntryList()
         if isNackDue, let scope = Self.dueScope(in: gaps) {
+            var roundCount: UInt8 = 0
+            var retry: FeedbackPath.Retry?
             let timeout = now + session.responseTimeout(scope) + queueDelay
             for index in 0..<gaps.count where gaps[index].scope == scope {
                 var gap = gaps[index]
@@ -30,12 +32,21 @@ struct GroupNackWriter {
                 guard gap.phase == .nackDue || gap.phase == .waiting && !gap.yields && age >= reorderWait,
                     entries.append(gap.sequence)
                 else { continue }
+                roundCount = max(roundCount, gap.rounds)
+                if gap.nackCount > 0, retry == nil {
+                    retry = .init(firstNackTime: gap.firstNackTime, deadline: session.deadline(of: gap))
+                }
                 gap.noteOwnNack(isImmediate: age <= reorderWait || role.isDesignated(scope), now: now)
                 gap.due = min(timeout, session.deadline(of: gap))
                 gaps[index] = gap
                 gaps.wake(at: gap.due)
             }
-            if scope == .group { return Self.writeToGroup(entries, into: &bytes, in: &session) }
+            if scope == .group {
+                let timing = session.pathTiming
+                session.path.noteNack(retry: retry, highest: highest, timing: timing, now: now)
+                session.reviewLocalRepair(now: now)
+                return Self.writeToSource(entries, after: roundCount, into: &bytes, in: &session, now: now)
+            }
         } else {
             isNackDue = false
         }
@@ -65,18 +76,23 @@ struct GroupNackWriter {
         return (.segment, writer.byteCount)
     }
 
-    private static func writeToGroup(
-        _ entries: borrowing EntryList, into bytes: inout MutableRawSpan, in session: inout GroupSession
+    private static func writeToSource(
+        _ entries: borrowing EntryList, after roundCount: UInt8, into bytes: inout MutableRawSpan,
+        in session: inout GroupSession, now: Instant
     ) -> GroupDatagram? {
         var destination = Destination.group
-        if session.feedback == .unicast {
+        var mark = ControlPortMark(senderSSRC: session.ssrc)
+        mark.wantsConfirmation = session.feedback == .unicast || session.path.route(at: now) != .group
+        mark.wantsHalves = session.form.wantsHalves(after: roundCount, now: now)
+        let fallsBack = session.configuration.fallsBackToGroup && session.path.isInFallback(at: now)
+        if session.feedback == .unicast, !fallsBack {
             guard let source = session.source else { return nil }
             destination = .peer(source)
         }
         var writer = CompoundWriter(&bytes)
         session.begin(&writer)
         session.counts.groupRequests &+= 1
-        writer.write(ControlPortMark(senderSSRC: session.ssrc))
+        writer.write(mark)
         writer.writeRequest(senderSSRC: session.ssrc, mediaSSRC: session.mediaSSRC, entries: entries.span)
         return (destination, writer.byteCount)
     }

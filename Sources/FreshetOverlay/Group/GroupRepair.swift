@@ -1,27 +1,6 @@
 public import FreshetCore
 import FreshetWire
 
-/// The port of a group on which a retransmission travels.
-public enum RetransmissionPort: UInt8, Sendable {
-    /// The media port, as ordinary RTP. Plain players get it too, so it is only for requesters that listen nowhere else.
-    case media
-    /// The control port, inside RTCP.
-    case control
-}
-
-/// A repair to send: the packet, marked as a retransmission, and where it goes.
-public struct OutgoingRepair: ~Copyable {
-    /// The packet.
-    public var packet: Packet
-    /// Where it goes.
-    public let destination: Destination
-    /// The port on which its requesters listen.
-    public let port: RetransmissionPort
-
-    /// Gives the packet out.
-    public consuming func takePacket() -> Packet { packet }
-}
-
 /// How a ``GroupRepair`` stands.
 public struct GroupStanding: Sendable {
     /// ``GroupRepair/nextDeadline``.
@@ -39,8 +18,8 @@ public struct GroupStanding: Sendable {
 
 /// Loss repair in a multicast group. Each member has one, and so has the source.
 ///
-/// A member NACKs on its LAN first, where the local repairer responds. If the LAN lacks the packet, one member NACKs to the
-/// group, which suppresses the others (RFC 5401), and the source retransmits once for all.
+/// A member NACKs on its LAN first, if that has a local repairer. If the LAN lacks the packet, one member NACKs to the
+/// source. That NACK, or the source's confirmation of it, suppresses the others (RFC 5401). The source retransmits once.
 ///
 /// The driver passes in packets, control datagrams and the time, and drains datagrams and retransmissions. This type hands
 /// each event to its parts. All storage is bounded, and allocated when a stream starts.
@@ -49,6 +28,7 @@ public struct GroupRepair: ~Copyable {
     public static var datagramByteCount: Int { 512 }
     /// Packets that one NACK may list; the rest is ignored.
     private static var nackLimit: Int { 1024 }
+    private static var lateJoinCentiseconds: UInt16 { 50 }
 
     // A host with thousands of nodes mostly waits for their memory. The parts and their fields are ordered so that what
     // every packet and NACK touches is adjacent.
@@ -58,6 +38,7 @@ public struct GroupRepair: ~Copyable {
     private var retransmitter: GroupRetransmitter
     private var session: GroupSession
     private var nacks: GroupNackScheduler
+    private var confirmer: NackConfirmer
 
     /// A node in the role that `configuration` says. Two members of a group must not get the same `random`.
     public init(_ configuration: GroupConfiguration, random: PRNG) {
@@ -65,6 +46,7 @@ public struct GroupRepair: ~Copyable {
         retransmitter = GroupRetransmitter(configuration)
         session = GroupSession(configuration, random: random)
         nacks = GroupNackScheduler(configuration)
+        confirmer = NackConfirmer(configuration)
     }
 
     /// The parameters, as given.
@@ -97,6 +79,19 @@ public struct GroupRepair: ~Copyable {
 
     var neighbourRequestCount: Int { retransmitter.requestCount }
 
+    /// The source, once it has been heard.
+    var source: Peer? { session.source }
+    /// True while a member of this LAN, perhaps this one, is its local repairer.
+    var hasLocalRepairer: Bool { session.repairer.hasRepairer }
+    /// How the NACKs that go to ``Destination/group`` are to be sent.
+    var feedbackPath: FeedbackPath { session.path }
+
+    /// This member was there when the stream began, so it requests all of the beginning. It gives no gap up before `end`.
+    mutating func claimBeginning(until end: Instant) {
+        detector.claimsBeginning = true
+        session.graceEnd = end
+    }
+
     /// Limits NACKs under congestion.
     mutating func setThrottle(_ setting: RepairThrottle.Setting) { nacks.setThrottle(setting, in: &session) }
 
@@ -120,12 +115,14 @@ public struct GroupRepair: ~Copyable {
         retransmitter.store(packet, now: now)
         note(
             info.extendedSequence, isRetransmission: info.flags.contains(.isRetransmission),
-            byteCount: packet.byteCount, isLocal: isLocal, port: port, now: now)
+            isFromFEC: info.flags.contains(.isFromParity), byteCount: packet.byteCount, isLocal: isLocal,
+            port: port, now: now)
     }
 
     /// Takes a packet by its number alone, for a member that caches none.
     public mutating func note(
-        _ sequence: Int64, isRetransmission: Bool, byteCount: Int, isLocal: Bool? = nil,
+        _ sequence: Int64, isRetransmission: Bool, isFromFEC: Bool = false, byteCount: Int,
+        isLocal: Bool? = nil,
         port: RetransmissionPort = .media, now: Instant
     ) {
         if isRetransmission {
@@ -137,7 +134,16 @@ public struct GroupRepair: ~Copyable {
         switch detector.note(sequence, isRetransmission: isRetransmission, now: now) {
         case .new: break
         case .afterGap(let range): if !session.isSource { noteMissing(range, now: now) }
-        case .old: noteOld(sequence, isRetransmission: isRetransmission, isLocal: isLocal, now: now)
+        case .old:
+            if isRetransmission, isLocal != true, retransmitter.isFullSized(byteCount),
+                nacks.isMissing(sequence)
+            {
+                session.form.noteRecovery(on: port, now: now)
+            }
+            if isRetransmission, !isFromFEC {
+                nacks.noteRetransmission(sequence, isLocal: isLocal, in: &session, now: now)
+            }
+            noteOld(sequence, isRetransmission: isRetransmission, isLocal: isLocal, now: now)
         }
     }
 
@@ -159,7 +165,12 @@ public struct GroupRepair: ~Copyable {
 
     /// Takes, by its number alone, the retransmission of a packet that is not missing here.
     public mutating func noteForeignRepair(_ sequence: Int64, now: Instant) {
-        retransmitter.noteRetransmission(sequence, port: .media, in: &session, now: now)
+        noteForeignRepair(sequence, port: .media, now: now)
+    }
+
+    private mutating func noteForeignRepair(_ sequence: Int64, port: RetransmissionPort, now: Instant) {
+        retransmitter.noteRetransmission(sequence, port: port, in: &session, now: now)
+        session.noteRepairForOthers(highest: detector.highest ?? sequence, now: now)
     }
 
     /// Another member retransmitted `sequenceNumber`. Returns true if it fills a gap. Nothing else is to be accepted from
@@ -171,7 +182,7 @@ public struct GroupRepair: ~Copyable {
             sequence <= highest
         else { return false }
         if nacks.isMissing(sequence) { return true }
-        retransmitter.noteRetransmission(sequence, port: port, in: &session, now: now)
+        noteForeignRepair(sequence, port: port, now: now)
         return false
     }
 
@@ -215,12 +226,17 @@ public struct GroupRepair: ~Copyable {
                 } else {
                     readMessage(packet, from: peer, isLocal: isLocal, isFromSource: isFromSource, now: now)
                 }
-            } else if ControlPortMark(packet) != nil {
-                origin.port = .control
+            } else if let mark = ControlPortMark(packet) {
+                origin.note(mark)
+            } else if let confirmation = NackConfirmation(packet) {
+                if isFromSource { read(confirmation, packet, from: peer, now: now) }
             } else if let nack = RetransmissionRequest(packet), nack.mediaSSRC == mediaSSRC {
                 if nack.senderSSRC == session.ssrc { return }
                 origin.ssrc = nack.senderSSRC
                 read(nack, packet, from: origin, now: now)
+                if session.isSource, origin.wantsConfirmation {
+                    confirmer.noteNack(of: origin.ssrc, now: now)
+                }
             } else if packet.kind == RTCPPacket.Kind.senderReport, isFromSource, let ssrc = packet.ssrc {
                 if RTPHeader.originalSSRC(ssrc) == mediaSSRC { session.noteSource(peer) }
             }
@@ -251,7 +267,7 @@ public struct GroupRepair: ~Copyable {
         _ packet: borrowing RTCPPacket, from peer: Peer, isLocal: Bool, isFromSource: Bool, now: Instant
     ) {
         if let heartbeat = Heartbeat(packet) {
-            if isFromSource { read(heartbeat, from: peer, now: now) }
+            if isFromSource { read(heartbeat, from: peer, isLocal: isLocal, now: now) }
         } else if let advice = GroupAdvice(packet) {
             guard isFromSource, advice.ssrc == mediaSSRC else { return }
             if session.feedback == .multicast, !advice.flags.contains(.hasGroupRequester) {
@@ -259,7 +275,9 @@ public struct GroupRepair: ~Copyable {
             }
             session.noteSource(peer)
             session.note(advice)
+            session.reviewLocalRepair(now: now)
             reporter.note(advice, random: &session.random, now: now)
+            if session.path.isUnicast { reporter.scheduleOffer(in: &session, now: now) }
             nacks.role.note(advice, ownSSRC: session.ssrc)
         } else if let notice = LossNotice(packet) {
             if isLocal || peer == session.source { read(notice, packet, from: peer, now: now) }
@@ -274,14 +292,18 @@ public struct GroupRepair: ~Copyable {
         }
     }
 
-    private mutating func read(_ heartbeat: Heartbeat, from peer: Peer, now: Instant) {
-        guard RTPHeader.originalSSRC(heartbeat.ssrc) == mediaSSRC, heartbeat.packetCount > 0 else { return }
+    private mutating func read(_ heartbeat: Heartbeat, from peer: Peer, isLocal: Bool, now: Instant) {
+        guard RTPHeader.originalSSRC(heartbeat.ssrc) == mediaSSRC else { return }
         session.noteSource(peer)
-        guard let last = detector.extend(UInt16(truncatingIfNeeded: heartbeat.highestSequence)) else {
-            return
-        }
+        session.path.noteSource(isLocal: isLocal, confirms: heartbeat.flags.contains(.confirmsNacks))
+        session.reviewLocalRepair(now: now)
+        guard heartbeat.packetCount > 0,
+            let last = detector.extend(UInt16(truncatingIfNeeded: heartbeat.highestSequence))
+        else { return }
         noteHighest(last, now: now)
-        let first = last &+ 1 &- Int64(clamping: heartbeat.packetCount)
+        // A member that has come a moment late gets the beginning too, if the source still has all of it.
+        let isKept = detector.claimsBeginning || heartbeat.ageCentiseconds <= Self.lateJoinCentiseconds
+        let first = isKept ? last &+ 1 &- Int64(clamping: heartbeat.packetCount) : last
         if let gap = detector.noteStart(first, latency: session.latency, now: now) {
             nacks.prepend(gap, in: &session, now: now)
         }
@@ -299,6 +321,21 @@ public struct GroupRepair: ~Copyable {
             for sequence in detector.sequences(of: entry) {
                 nacks.noteLossNotice(sequence, from: slot, deadline: deadline, in: &session, now: now)
                 retransmitter.noteLossNotice(sequence, in: session, now: now)
+            }
+        }
+    }
+
+    /// Another member's confirmed NACK counts as one that was heard. SSRC 0 gives it priority, since it was the first.
+    private mutating func read(
+        _ confirmation: NackConfirmation, _ packet: borrowing RTCPPacket, from peer: Peer, now: Instant
+    ) {
+        guard confirmation.mediaSSRC == mediaSSRC else { return }
+        if confirmation.requesterSSRC == session.ssrc { return session.path.noteAnswer() }
+        var origin = NackOrigin(peer: peer, isLocal: false)
+        for index in 0..<LossNotice.entryLimit {
+            guard let entry = packet.noticeEntry(at: index) else { return }
+            for sequence in detector.sequences(of: entry) {
+                nacks.noteNack(sequence, from: &origin, in: &session, now: now)
             }
         }
     }
@@ -342,6 +379,7 @@ public struct GroupRepair: ~Copyable {
             let isFirst = retransmitter.noteNackAsSource(
                 sequence, from: origin, roundTrip: advertiser.census.roundTrip, in: &session, now: now)
             if isFirst, origin.ssrc != 0 { advertiser.designate(origin.ssrc) }
+            if isFirst, origin.wantsConfirmation { confirmer.note(sequence, requester: origin.ssrc) }
         } else {
             nacks.noteNack(sequence, from: &origin, in: &session, now: now)
             retransmitter.noteNackAsMember(sequence, from: origin, in: &session, now: now)
@@ -359,7 +397,9 @@ public struct GroupRepair: ~Copyable {
 
     /// True when there is output to drain now, whatever ``nextDeadline`` says.
     @inline(__always)
-    public var hasWork: Bool { nacks.hasWork || advertiser.hasWork || retransmitter.hasWork }
+    public var hasWork: Bool {
+        nacks.hasWork || advertiser.hasWork || retransmitter.hasWork || confirmer.hasWork
+    }
 
     /// Advice of the source that was read at `now` had come at `arrival`.
     mutating func backdateAdvice(readAt now: Instant, to arrival: Instant) {
@@ -385,6 +425,7 @@ public struct GroupRepair: ~Copyable {
     public mutating func advance(to now: Instant) {
         runRepairTimers(now: now)
         if session.isSource { return advertiser.start(now: now) }
+        session.reviewLocalRepair(now: now)
         session.repairer.advance(to: now, random: &session.random)
         if session.configuration.role == .designatedReceiver { session.repairer.appoint(now: now) }
     }
@@ -399,7 +440,10 @@ public struct GroupRepair: ~Copyable {
     public mutating func nextTransmit(
         into bytes: inout MutableRawSpan, now: Instant
     ) -> (destination: Destination, byteCount: Int)? {
-        if session.isSource { return advertiser.write(into: &bytes, in: session, now: now) }
+        if session.isSource {
+            if let confirmation = confirmer.write(into: &bytes, in: session) { return confirmation }
+            return advertiser.write(into: &bytes, in: session, now: now)
+        }
         if let notice = session.repairer.nextNotice(mediaSSRC: mediaSSRC, now: now) {
             var writer = CompoundWriter(&bytes)
             session.begin(&writer)
@@ -414,6 +458,10 @@ public struct GroupRepair: ~Copyable {
 
     /// The next retransmission, copied into a slot of `pool`; `nil` when none can be sent.
     public mutating func nextRepair(pool: PacketPool, now: Instant) -> OutgoingRepair? {
-        retransmitter.next(pool: pool, counts: &session.counts, now: now)
+        guard let repair = retransmitter.next(pool: pool, counts: &session.counts, now: now) else {
+            return nil
+        }
+        if !session.isSource { session.noteRepairForOthers(highest: detector.highest ?? 0, now: now) }
+        return repair
     }
 }

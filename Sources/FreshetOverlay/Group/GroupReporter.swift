@@ -36,17 +36,32 @@ struct GroupReporter {
         if adviceArrival == now { adviceArrival = min(arrival, now) }
     }
 
+    /// Starts the timer of an offer, if this member may make one.
+    mutating func scheduleOffer(in session: inout GroupSession, now: Instant) {
+        if takeOffer(in: &session, now: now) { offerDeadline = now }
+    }
+
     /// True when it is time to volunteer.
     private mutating func takeOffer(in session: inout GroupSession, now: Instant) -> Bool {
         let pending = offerDeadline.take()
-        guard session.repairer.isElected, session.feedback == .multicast, !hasVolunteered, !groupHasRequester
+        let isAlone = session.path.isUnicast && !session.repairer.hasRepairer
+        guard session.repairer.isElected || isAlone, session.feedback == .multicast, !hasVolunteered,
+            !groupHasRequester
         else { return false }
-        let due = pending ?? now + Nanoseconds(Int64(session.random.below(UInt64(Self.offerWindow.count))))
+        let due = pending ?? now + Self.offerDelay(isAlone: isAlone, random: &session.random)
         if due > now { offerDeadline = due }
         return due <= now
     }
 
-    /// Writes a report if one is due. With one extra report, a local repairer volunteers as designated requester.
+    /// Without local repairers all members compete, and there may be thousands.
+    private static func offerDelay(isAlone: Bool, random: inout PRNG) -> Nanoseconds {
+        isAlone
+            ? NackBackoff.draw(window: offerWindow, groupSize: 10_000, random: &random)
+            : Nanoseconds(Int64(random.below(UInt64(offerWindow.count))))
+    }
+
+    /// Writes a report if one is due. With one extra report, a local repairer volunteers as designated requester, and so
+    /// does a member of a routed LAN that has none.
     mutating func write(
         into bytes: inout MutableRawSpan, in session: inout GroupSession, now: Instant
     ) -> GroupDatagram? {

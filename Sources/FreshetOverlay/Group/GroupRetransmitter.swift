@@ -4,6 +4,9 @@ import FreshetWire
 /// Caches packets and retransmits them, the source to the group and a member to its LAN. A token bucket limits the total,
 /// and each requester has a bounded share.
 struct GroupRetransmitter: ~Copyable {
+    /// A whole retransmission of a packet up to this length fits any path (RFC 791 §3.1).
+    private static var shortByteCount: Int { 512 }
+
     private var pending: PendingRetransmissions
     /// False for a member that never retransmits.
     let isEnabled: Bool
@@ -11,6 +14,10 @@ struct GroupRetransmitter: ~Copyable {
     var cachesPackets = true
     /// How often members of its LAN have turned to this one, whether it had the packets or not.
     private(set) var requestCount = 0
+    /// The longest media packet so far.
+    private var largestByteCount = 0
+    /// At the source: the stream's first packet.
+    private var firstSequence: Int64?
     private var cache: HeldPackets
     private var budget: RepairTokenBucket
     private var requesters: RequesterTable
@@ -32,8 +39,12 @@ struct GroupRetransmitter: ~Copyable {
 
     mutating func isPending(_ sequence: UInt16) -> Bool { pending.isPending(endingIn: sequence) }
 
+    /// True if a packet of `byteCount` bytes is as long as any of the stream.
+    func isFullSized(_ byteCount: Int) -> Bool { byteCount >= largestByteCount }
+
     mutating func restart(_ configuration: GroupConfiguration) {
         cache.removeAll()
+        firstSequence = nil
         pending = PendingRetransmissions(capacity: configuration.pendingTableSize)
     }
 
@@ -43,6 +54,7 @@ struct GroupRetransmitter: ~Copyable {
     mutating func store(_ packet: borrowing Packet, now: Instant) {
         if isEnabled, cachesPackets, !cache.contains(packet.info.extendedSequence) {
             cache.put(packet, now: now)
+            if firstSequence == nil { firstSequence = packet.info.extendedSequence }
         }
     }
 
@@ -54,6 +66,7 @@ struct GroupRetransmitter: ~Copyable {
     mutating func noteMedia(count: Int, byteCount: Int) {
         budget.earn(byteCount &* count)
         requesters.notePackets(count)
+        largestByteCount = max(largestByteCount, byteCount)
     }
 
     /// Another node retransmitted `sequence`, which cancels this one's retransmission.
@@ -89,8 +102,10 @@ struct GroupRetransmitter: ~Copyable {
                 window: session.lanResponse.smoothed * session.configuration.backoffFactor,
                 groupSize: session.configuration.segmentSizeEstimate, random: &session.random)
         }
+        // A LAN carries a whole retransmission.
+        let port = origin.port == .media ? RetransmissionPort.media : .control
         _ = pending.request(
-            sequence, scope: .segment, port: origin.port, due: now + wait, holdOff: timeout, now: now)
+            sequence, scope: .segment, port: port, due: now + wait, holdOff: timeout, now: now)
     }
 
     /// Returns true if this NACK causes a new retransmission to the group, whose RTT is `roundTrip`.
@@ -103,10 +118,12 @@ struct GroupRetransmitter: ~Copyable {
             session.counts.refused &+= 1
             return false
         }
-        guard admit(origin.peer, in: &session) else { return false }
+        let isBeginning = firstSequence.map { sequence &- $0 < session.configuration.beginningCount } ?? false
+        guard isBeginning || admit(origin.peer, in: &session) else { return false }
+        let isShort = origin.port == .controlInHalves && largestByteCount <= Self.shortByteCount
         // NACKs within an RTT crossed the retransmission. A retry comes after 1.25 RTTs.
         return pending.request(
-            sequence, scope: .group, port: origin.port,
+            sequence, scope: .group, port: isShort ? .control : origin.port,
             due: now + session.configuration.retransmissionHoldOff,
             holdOff: roundTrip + roundTrip / 8, now: now)
     }

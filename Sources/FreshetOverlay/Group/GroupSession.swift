@@ -24,6 +24,11 @@ struct GroupSession: ~Copyable {
     var lanResponse: RepairDelay
     var repairer: LocalRepairer
     var mediaSSRC: UInt32
+    /// No gap is given up before this, while the beginning of the stream takes the source's budget.
+    var graceEnd = Instant(nanoseconds: .min)
+    var path = FeedbackPath()
+    var form = RetransmissionForm()
+    private var demand = LocalRepairDemand()
 
     init(_ configuration: GroupConfiguration, random: PRNG) {
         self.configuration = configuration
@@ -46,7 +51,7 @@ struct GroupSession: ~Copyable {
     var isSource: Bool { configuration.role == .source }
 
     /// When `gap` counts as lost.
-    func deadline(of gap: GroupGap) -> Instant { gap.noticed + latency }
+    func deadline(of gap: GroupGap) -> Instant { max(gap.noticed + latency, graceEnd) }
 
     /// How long to wait for the retransmission after anyone's NACK.
     func responseTimeout(_ scope: RepairScope) -> Nanoseconds {
@@ -55,6 +60,36 @@ struct GroupSession: ~Copyable {
         case .segment: lanResponse.timeout * 2
         case .group: max(roundTrip / 4, min(groupResponse.timeout, roundTrip + roundTrip / 4))
         }
+    }
+
+    /// The times by which ``path`` is judged.
+    var pathTiming: FeedbackPath.Timing {
+        FeedbackPath.Timing(latency: latency, roundTrip: roundTrip, timeout: responseTimeout(.group))
+    }
+
+    /// Lets this member stand for local repairer on the source's LAN, and elsewhere while the source does not suffice.
+    mutating func reviewLocalRepair(now: Instant) {
+        guard configuration.role == .member else { return }
+        if path.isInFallback(at: now) || latency < roundTrip * 2 { demand.renew(now: now) }
+        repairer.setStanding(!path.isUnicast || demand.isActive(at: now), now: now, random: &random)
+    }
+
+    /// A packet was retransmitted for another member. Where the LAN has a repairer, only that one counts them.
+    mutating func noteRepairForOthers(highest: Int64, now: Instant) {
+        path.noteRetransmission()
+        guard path.isUnicast, repairer.holder == nil else { return }
+        demand.noteRetransmission(highest: highest, now: now)
+        reviewLocalRepair(now: now)
+    }
+
+    /// `gap` is given up.
+    mutating func noteLoss(of gap: GroupGap, now: Instant) {
+        counts.lost &+= 1
+        guard gap.scope == .group, gap.nackCount > 0 else { return }
+        path.noteLoss(now: now)
+        form.noteLoss(now: now)
+        demand.renew(now: now)
+        reviewLocalRepair(now: now)
     }
 
     mutating func noteSource(_ peer: Peer) {

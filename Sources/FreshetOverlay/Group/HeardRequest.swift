@@ -24,9 +24,9 @@ public struct HeardRequest: Sendable {
             } else if let mark = SegmentMark(packet) {
                 guard found == nil, isLocal else { return nil }
                 origin.note(mark)
-            } else if ControlPortMark(packet) != nil {
+            } else if let mark = ControlPortMark(packet) {
                 guard found == nil else { return nil }
-                origin.port = .control
+                origin.note(mark)
             } else if packet.kind != RTCPPacket.Kind.receiverReport,
                 packet.kind != RTCPPacket.Kind.sourceDescription
             {

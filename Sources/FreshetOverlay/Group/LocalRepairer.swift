@@ -29,7 +29,9 @@ public struct LocalRepairer: Sendable {
     }
 
     private let ssrc: UInt32
-    private let mayServe: Bool
+    private let canServe: Bool
+    private var isStanding = true
+    private var mayServe: Bool { canServe && isStanding }
     private let interval: Nanoseconds
     private var isStarted = false
     /// The member elected, when it is not this one and was heard of late.
@@ -50,12 +52,24 @@ public struct LocalRepairer: Sendable {
     /// A member with `ssrc` that stands for election if `mayServe`. The elected one gives notice every `interval`.
     public init(ssrc: UInt32, mayServe: Bool, interval: Nanoseconds) {
         self.ssrc = ssrc
-        self.mayServe = mayServe
+        canServe = mayServe
         self.interval = interval
     }
 
     /// True when somebody on the segment, this member included, retransmits for it.
     public var hasRepairer: Bool { isElected || holder != nil }
+
+    /// Enters the election, or withdraws from it and from the role.
+    mutating func setStanding(_ stands: Bool, now: Instant, random: inout PRNG) {
+        guard exchange(&isStanding, with: stands) != stands, canServe else { return }
+        if stands {
+            due = now + wait(&random) / 16
+        } else {
+            isElected = false
+            wantsNotice = false
+            due = nil
+        }
+    }
 
     /// This member missed `fractionLost` of 256 packets of late.
     public mutating func note(fractionLost: UInt8) {

@@ -20,7 +20,15 @@ struct NackOrigin {
     var port = RetransmissionPort.media
     /// How long the requester waits before it retries, if it says so.
     var retryTimeout: Nanoseconds?
+    /// The requester wants the source to confirm its NACK.
+    var wantsConfirmation = false
     var promise = Promise.unknown
+
+    /// The requester listens on the control port.
+    mutating func note(_ mark: ControlPortMark) {
+        port = mark.wantsHalves ? .controlInHalves : .control
+        wantsConfirmation = mark.wantsConfirmation
+    }
 
     /// The datagram is for the requester's LAN only.
     mutating func note(_ mark: SegmentMark) {

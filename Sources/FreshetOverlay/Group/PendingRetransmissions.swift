@@ -14,6 +14,8 @@ public struct PendingRetransmissions: ~Copyable {
         var scope = RepairScope.segment
         // While pending, the port that all requesters listen on; afterwards, the port of the last retransmission.
         var port = RetransmissionPort.control
+        // That retransmission followed one on the same port in the other form, whole or in halves.
+        var hasBothForms = false
         // The only requester, when a repair to it alone would do.
         var onlyRequester: Peer?
         var isPending = false
@@ -44,12 +46,14 @@ public struct PendingRetransmissions: ~Copyable {
     ///
     /// Every requester listens on the media port, and only some on the control port. So one request for the media port
     /// moves a pending retransmission there, and a retransmission on the control port does not serve such a request.
+    /// A whole retransmission and one in halves do not serve each other's requesters either.
     public mutating func request(
         _ sequence: Int64, scope: RepairScope, port: RetransmissionPort = .media, onlyRequester: Peer? = nil,
         due: Instant, holdOff: Nanoseconds,
         now: Instant
     ) -> Bool {
         let index = slot(sequence)
+        var hasBothForms = false
         if entries[index].sequence == sequence {
             if entries[index].isPending {
                 if entries[index].requestCount < .max { entries[index].requestCount &+= 1 }
@@ -58,15 +62,19 @@ public struct PendingRetransmissions: ~Copyable {
                 if entries[index].onlyRequester != onlyRequester { entries[index].onlyRequester = nil }
                 return false
             }
-            let wasHeard = port == .control || entries[index].port == .media
-            if wasHeard, now - entries[index].due < holdOff { return false }
+            let last = entries[index]
+            if now - last.due < holdOff {
+                if last.port == .media || last.port == port || last.hasBothForms && port != .media {
+                    return false
+                }
+                hasBothForms = true
+            }
         } else if entries[index].isPending {
             return false
         }
         entries[index] = Entry(
             sequence: sequence, heard: now, due: due, requestCount: 1, scope: scope, port: port,
-            onlyRequester: onlyRequester,
-            isPending: true)
+            hasBothForms: hasBothForms, onlyRequester: onlyRequester, isPending: true)
         nextDue = earliest(nextDue, due)
         return true
     }
@@ -102,7 +110,7 @@ public struct PendingRetransmissions: ~Copyable {
             }
             return nil
         }
-        if port == .control, entries[index].isPending, entries[index].port == .media { return nil }
+        if port != .media, entries[index].isPending, entries[index].port == .media { return nil }
         let requestCount = entries[index].requestCount
         entries[index].port = port
         entries[index].isPending = false
@@ -119,11 +127,17 @@ public struct PendingRetransmissions: ~Copyable {
         if due > entries[index].due { entries[index].due = due }
     }
 
-    /// Moves what is due to the retransmissions that are ready.
+    /// Moves what is due to the retransmissions that are ready. The oldest packet is first, since it expires first.
     public mutating func advance(to now: Instant) {
         guard let next = nextDue, next <= now else { return }
         nextDue = nil
+        var oldest = Int64.max
         for index in 0..<entries.count where entries[index].isPending {
+            oldest = min(oldest, entries[index].sequence)
+        }
+        for offset in 0..<entries.count {
+            let index = slot(oldest &+ Int64(offset))
+            guard entries[index].isPending else { continue }
             if entries[index].due > now {
                 nextDue = earliest(nextDue, entries[index].due)
             } else if !ready.isFull, !entries[index].isReady {

@@ -64,7 +64,8 @@ extension RepairReceiver {
             latest: echo.roundTrip.latest(margin: margin + tick / 4, assumed), latency: latency, tick: tick,
             loss: loss.partsPerMillion, burst: loss.burst, interval: Nanoseconds(meanInterval),
             retransmitsOnce: isFreshetPeer,
-            hasFEC: isFreshetPeer && configuration.acceptsFEC && inFlight < RepairReceiver.fecReach,
+            hasFEC: isFreshetPeer && configuration.acceptsFEC && !avoidsFEC
+                && inFlight < RepairReceiver.fecReach,
             isRelayed: configuration.isRelayed)
     }
 
@@ -153,6 +154,7 @@ extension RepairReceiver {
         gap.quarterCopies = UInt8(clamping: plan.quarterCopies)
         gap.spentQuarters = UInt8(clamping: Int(gap.spentQuarters) + plan.quarterCopies)
         gap.allowsFEC = plan.choice == .fec
+        if gap.allowsFEC { hasRequestedFEC = true }
         if plan.choice != .hopeless { gap.rounds = min(gap.rounds + 1, 127) }
         gaps[index] = gap
     }

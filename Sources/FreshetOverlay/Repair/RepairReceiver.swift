@@ -134,6 +134,10 @@ public struct RepairReceiver: ~Copyable {
     var nackRanges: [NACKRange]
     var echo = EchoExchange()
     var throttle = RepairThrottle(percent: 10)
+    /// While set, it requests copies although it accepts FEC.
+    var avoidsFEC = false
+    /// Set by a round that allows FEC; its owner clears it.
+    var hasRequestedFEC = false
     /// Until then the round trip is measured often, whatever the report interval.
     var measuresUntil = Instant.zero
     /// Completion times of repairs and lateness, for a latency that fits itself.

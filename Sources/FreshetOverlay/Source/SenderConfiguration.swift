@@ -22,6 +22,7 @@ package struct SenderConfiguration {
             group.assumeSmallGroup(latency: GroupLink.assumedLatency)
             group.historyDuration = history
             group.historyCapacity = 1024
+            group.beginningCount = Int64(group.historyCapacity)
             group.repairPerMille = budgetPercent * 10
         }
     }

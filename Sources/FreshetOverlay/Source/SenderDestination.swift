@@ -25,6 +25,8 @@ package struct SenderDestination {
     package var hello: Nanoseconds?
     /// False if the sender cannot receive on this group's RTCP port.
     package var isJoined = true
+    /// True for a group whose TTL passes a router.
+    package var passesRouters = false
 
     /// A destination with RTCP.
     package init(_ address: PeerAddress, scheme: Scheme = .rtp, channel: Int = 0) {

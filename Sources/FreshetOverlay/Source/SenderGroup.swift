@@ -25,8 +25,8 @@ struct SenderGroup: ~Copyable {
     /// When ``advance(by:context:)`` is due.
     var nextDeadline: Instant? { stream == nil ? nil : link.deadline }
 
-    /// See ``GroupLink/host``.
-    mutating func setHost(_ address: PeerAddress?) { link.host = address }
+    /// See ``GroupLink/prefixes``.
+    mutating func setLink(_ prefixes: [AddressPrefix]) { link.prefixes = prefixes }
 
     /// Keeps a packet that was sent. True for the first of a stream, which makes ``advance(by:context:)`` due.
     @inline(__always)
@@ -40,10 +40,13 @@ struct SenderGroup: ~Copyable {
         return isFirst
     }
 
-    /// Reads RTCP of a member. Ignores retransmissions and the sender's own reports, which loop back; false for those.
+    /// Reads RTCP of a member. Ignores retransmissions and the sender's own RTCP, which loop back; false for those.
     mutating func receive(_ bytes: RawSpan, from member: PeerAddress, now: Instant) -> Bool {
-        if bytes.byteCount >= 8, bytes.uint32(at: 4) == stream?.ssrc ?? 0 { return false }
-        if GroupRetransmission.packet(in: bytes) != nil { return false }
+        guard let stream else { return false }
+        if bytes.byteCount >= 8, bytes.uint32(at: 4) == stream.ssrc { return false }
+        if GroupRetransmission.packet(in: bytes) != nil || RetransmissionHalf(in: bytes) != nil {
+            return false
+        }
         link.read(bytes, from: member, isFromSource: false, now: now)
         return true
     }

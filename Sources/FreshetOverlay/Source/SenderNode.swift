@@ -8,11 +8,15 @@ package import FreshetWire
 /// The next turn is due at ``nextDeadline``. After the last packet, the driver repeats ``finish(by:context:)`` until that
 /// returns true.
 package struct SenderNode: ~Copyable {
+    /// Reports for a group without RTCP go to this port, which nobody reads (RFC 863).
+    private static let discardPort: UInt16 = 9
+
     private let destinations: [SenderDestination]
     private let hasControl: Bool
     private var isEnding = false
     private var linger = SenderLinger()
     private var buffer = DatagramBuffer()
+    private var others = OtherSenders()
     private var opening: SenderOpening
     /// When the first packet that was left in the input is due.
     private var departure: Instant?
@@ -32,10 +36,15 @@ package struct SenderNode: ~Copyable {
         if retransmits, let parameters = configuration.repair {
             repair = SenderRepair(destinations, parameters, name: name, random: &random)
         }
-        opening = SenderOpening(retransmits ? destinations : [])
+        let passesRouters = destinations.contains(where: \.passesRouters)
+        opening = SenderOpening(retransmits ? destinations : [], passesRouters: passesRouters)
+        // A member whose unicast is blocked is not heard before its first loss, which may be the last packet.
+        if retransmits, destinations.contains(where: { $0.passesRouters && $0.hasMembers }) {
+            linger.noteFeedback(now: .zero)
+        }
         reports = SenderReports(
             name: name, ssrc: UInt32(truncatingIfNeeded: random.next()) & ~1,
-            retransmits: retransmits,
+            retransmits: retransmits, passesRouters: passesRouters,
             interval: configuration.reportInterval)
     }
 
@@ -49,9 +58,17 @@ package struct SenderNode: ~Copyable {
     /// True while the media waits for RTCP, which is then best passed in before packets are offered.
     package var awaitsReceivers: Bool { opening.isHolding }
 
-    /// Sets this host's address towards the group on `channel`. It shows which members are on the same segment.
-    package mutating func setHost(_ address: PeerAddress?, channel: Int) {
-        repair?.setHost(address, channel: channel)
+    /// Sets the prefixes of the interface towards the group on `channel`. They show which members are on the same link.
+    package mutating func setLink(_ prefixes: [AddressPrefix], channel: Int) {
+        repair?.setLink(prefixes, channel: channel)
+    }
+
+    /// Media of `sender` has been seen in the group that is destination number `index`.
+    package mutating func noteOtherSender(
+        _ sender: PeerAddress, destination index: Int, by output: some SenderOutput,
+        context: inout StageContext
+    ) {
+        others.note(sender, in: destinations[index].address, index: index, by: output, context: &context)
     }
 
     // MARK: Media
@@ -108,6 +125,7 @@ package struct SenderNode: ~Copyable {
                 buffer.read(due.byteCount) { output.send($0, from: .media, of: index, to: address) }
             }
             counters.add(.parityOut)
+            reports.hasSentFEC = true
         }
     }
 
@@ -122,7 +140,8 @@ package struct SenderNode: ~Copyable {
 
     // MARK: The opening
 
-    /// Holds the media until the RIST receivers have answered, then sends the backlog packet by packet.
+    /// Holds the media until the RIST receivers have answered and the routers are ready, then sends the backlog packet by
+    /// packet.
     @inline(never)
     private mutating func open(
         _ input: inout PacketBatch, by output: some SenderOutput, context: inout StageContext
@@ -147,7 +166,10 @@ package struct SenderNode: ~Copyable {
     private mutating func greet(
         _ first: PacketInfo, by output: some SenderOutput, context: inout StageContext
     ) -> Bool {
-        opening.begin(first, now: context.now)
+        let isFile =
+            first.flags.delivery == .stored && first.flags.contains(.hasMediaTime)
+            && !context.shared.isReceivedLive
+        opening.begin(first, isFile: isFile, now: context.now)
         let mayBegin = opening.mayBegin(now: context.now) { repair?.hasHeard($0) ?? true }
         reports.greet(first, every: opening.reportInterval, now: context.now)
         guard mayBegin else { return context.isStopping }
@@ -172,6 +194,11 @@ package struct SenderNode: ~Copyable {
         _ bytes: RawSpan, from sender: PeerAddress, channel: Int, by output: some SenderOutput,
         context: inout StageContext
     ) {
+        if reports.isOfAnotherStream(bytes),
+            let index = destinations.firstIndex(where: { $0.channel == channel && $0.hasMembers })
+        {
+            return noteOtherSender(sender, destination: index, by: output, context: &context)
+        }
         if repair?.receive(bytes, from: sender, channel: channel, by: output, context: &context) == true {
             linger.noteFeedback(now: context.now)
         }
@@ -196,7 +223,9 @@ package struct SenderNode: ~Copyable {
         let (now, destinations, isEnding) = (context.now, destinations, isEnding)
         output.reportFailures(context: &context)
         if let fec, let loss = repair?.worstLoss(now: now) { fec.follow(loss: loss) }
-        guard hasControl else { return reports.silence(until: now + SenderReports.interval) }
+        guard hasControl || opening.isHolding else {
+            return reports.silence(until: now + SenderReports.interval)
+        }
         if opening.isHolding { opening.noteReport() }
         if isEnding && reports.hasByesLeft {
             repair?.withLastPacket { SenderNode.sendCopy($0, to: destinations, by: output) }
@@ -206,7 +235,9 @@ package struct SenderNode: ~Copyable {
             reports.write(into: &$0, now: now, wallTime: wallTime, isEnding: isEnding)
         }
         for (index, destination) in destinations.enumerated() {
-            guard let address = destination.controlAddress else { continue }
+            var discard = destination.passesRouters && opening.isHolding ? destination.address : nil
+            discard?.port = SenderNode.discardPort
+            guard let address = destination.controlAddress ?? discard else { continue }
             buffer.read(count) { output.send($0, from: .control, of: index, to: address) }
         }
     }

@@ -1,7 +1,10 @@
 package import FreshetCore
 package import FreshetWire
 
-/// How a stream to RIST receivers begins: first the reports alone, and the media when the receivers have answered them.
+/// How a stream to RIST receivers or through routers begins: first the reports alone, and then the media.
+///
+/// PIM routers drop a new source's first packets while they set up its state. That state is by address and not by port, so
+/// reports set it up, and players ignore those. Only a file waits for routers, since a live stream would stay late.
 ///
 /// libRIST, and FFmpeg with it, drops media until it has read an RTCP packet of the source with its name, and never learns
 /// what it dropped. It answers the first one before it has read it; so a few more follow the answer, ahead of the media.
@@ -16,6 +19,8 @@ package struct SenderOpening {
     package static let defaultTimeout = Nanoseconds.seconds(1)
     /// How often the first packet goes: when it is lost, nobody knows that it was sent.
     package static let firstPacketCount = 3
+    /// How long routers get to learn of a source.
+    package static let routerDelay = Nanoseconds.milliseconds(400)
     /// How many reports follow the answers: one of them must come.
     private static let confirmationCount = 4
     /// Between two reports: until there are answers, and from then on.
@@ -26,6 +31,9 @@ package struct SenderOpening {
 
     /// Who is to answer, and how long each is waited for.
     private let awaited: [(address: PeerAddress, timeout: Nanoseconds)]
+    private let passesRouters: Bool
+    /// How long the media waits for routers.
+    private var routerWait = Nanoseconds.zero
     /// When the first packet came.
     private var start: Instant?
     private var release: Instant?
@@ -37,19 +45,21 @@ package struct SenderOpening {
     /// When it is to be looked at again.
     package private(set) var deadline: Instant?
 
-    /// An opening that waits for the RIST receivers among `destinations`; over at once if there are none.
-    package init(_ destinations: [SenderDestination]) {
+    /// An opening that waits for the RIST receivers among `destinations`, and for routers if the stream `passesRouters`.
+    package init(_ destinations: [SenderDestination], passesRouters: Bool = false) {
         awaited = destinations.compactMap { destination in
             destination.helloTimeout.map { (destination.address, $0) }
         }
-        isOver = awaited.isEmpty
+        self.passesRouters = passesRouters
+        isOver = awaited.isEmpty && !passesRouters
     }
 
     /// True while the media waits for answers.
     package var isHolding: Bool { !isOver && release == nil }
 
     /// The first packet is there.
-    package mutating func begin(_ first: PacketInfo, now: Instant) {
+    package mutating func begin(_ first: PacketInfo, isFile: Bool = false, now: Instant) {
+        routerWait = passesRouters && isFile ? SenderOpening.routerDelay : .zero
         if start == nil { start = now }
         firstTimestamp = first.rtpTimestamp
     }
@@ -58,8 +68,8 @@ package struct SenderOpening {
     package mutating func mayBegin(now: Instant, hasHeard: (PeerAddress) -> Bool) -> Bool {
         guard let start else { return false }
         let waited = now - start
-        var silent: Nanoseconds?
-        var longest = Nanoseconds.zero
+        var silent = waited < routerWait ? routerWait : nil
+        var longest = routerWait
         for (address, timeout) in awaited {
             longest = max(longest, timeout)
             guard waited < timeout, !hasHeard(address) else { continue }

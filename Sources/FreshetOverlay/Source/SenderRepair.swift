@@ -36,9 +36,9 @@ struct SenderRepair: ~Copyable {
     /// The worst loss that a receiver has reported lately, in parts per million.
     func worstLoss(now: Instant) -> Int { loss.partsPerMillion(now: now) }
 
-    /// See ``SenderNode/setHost(_:channel:)``.
-    mutating func setHost(_ address: PeerAddress?, channel: Int) {
-        if let index = group(on: channel) { groups[index].setHost(address) }
+    /// See ``SenderNode/setLink(_:channel:)``.
+    mutating func setLink(_ prefixes: [AddressPrefix], channel: Int) {
+        if let index = group(on: channel) { groups[index].setLink(prefixes) }
     }
 
     private func group(on channel: Int) -> Int? { (0..<groups.count).first { groups[$0].channel == channel } }

@@ -12,6 +12,8 @@ package struct SenderReports {
     package static let openingInterval = Nanoseconds.milliseconds(20)
     /// How many of those: with one datagram in three lost, all are once in ten thousand starts.
     package static let openingCount = 8
+    /// How many where a router may drop them, for as long as the source keeps its first packets.
+    package static let routedOpeningCount = 60
     /// Between two BYEs.
     static let byeInterval = Nanoseconds.milliseconds(15)
     /// Between two BYEs while the sender stays to retransmit the end of the stream.
@@ -21,6 +23,7 @@ package struct SenderReports {
 
     private let name: CanonicalName
     private let retransmits: Bool
+    private let openingCount: Int
     private let regularInterval: Nanoseconds
     private var stream: StreamIdentity
     private var hasSource = false
@@ -30,6 +33,9 @@ package struct SenderReports {
     private var lastTimestamp: UInt32 = 0
     /// The schedule instant that belongs to `lastTimestamp`.
     private var lastDeparture = Instant.zero
+    private var firstDeparture = Instant.zero
+    /// FEC has been sent since the last report.
+    package var hasSentFEC = false
     /// When the next report is due.
     package private(set) var deadline: Instant?
     private var openingsLeft: Int
@@ -41,12 +47,13 @@ package struct SenderReports {
     ///
     /// `retransmits`: what is lost may be requested.
     package init(
-        name: CanonicalName, ssrc: UInt32, retransmits: Bool = false,
+        name: CanonicalName, ssrc: UInt32, retransmits: Bool = false, passesRouters: Bool = false,
         interval: Nanoseconds = SenderReports.interval
     ) {
         regularInterval = interval
         self.retransmits = retransmits
-        openingsLeft = retransmits ? SenderReports.openingCount : 0
+        openingCount = !retransmits ? 0 : passesRouters ? Self.routedOpeningCount : Self.openingCount
+        openingsLeft = openingCount
         self.name = name
         stream = StreamIdentity(ssrc: ssrc)
     }
@@ -64,6 +71,7 @@ package struct SenderReports {
         } else {
             highestSequence = Int64(packetCount)
         }
+        if packetCount == 0 { firstDeparture = now }
         lastDeparture = now
         hasSource = true
         packetCount &+= 1
@@ -87,7 +95,7 @@ package struct SenderReports {
     /// The first packet goes: its report is due with it.
     package mutating func begin() {
         greetingInterval = nil
-        openingsLeft = retransmits ? SenderReports.openingCount : 0
+        openingsLeft = openingCount
         deadline = nil
     }
 
@@ -95,7 +103,7 @@ package struct SenderReports {
     private mutating func restart() {
         packetCount = 0
         octetCount = 0
-        openingsLeft = retransmits ? SenderReports.openingCount : 0
+        openingsLeft = openingCount
         deadline = nil
     }
 
@@ -113,6 +121,19 @@ package struct SenderReports {
     /// True when there is somebody to send BYE for.
     package var hasSaidAnything: Bool { hasSource }
 
+    /// True if `datagram` is the report of another sender's stream, which goes on. A relay of this stream has its SSRC.
+    package func isOfAnotherStream(_ datagram: RawSpan) -> Bool {
+        guard datagram.byteCount > 1, datagram.uint8(at: 1) == RTCPPacket.Kind.senderReport,
+            var packets = CompoundPacket(parsing: datagram), let ssrc = packets.next()?.ssrc,
+            RTPHeader.originalSSRC(ssrc) != stream.ssrc
+        else { return false }
+        while let packet = packets.next() {
+            if packet.byeCount > 0 { return false }
+            if let other = packet.canonicalName(of: ssrc), name.matches(other) { return false }
+        }
+        return true
+    }
+
     /// True while BYEs are still to be sent. A sender that sent nothing says none.
     package var hasByesLeft: Bool { hasSource && byesLeft > 0 }
 
@@ -127,7 +148,13 @@ package struct SenderReports {
         let elapsed = (now - lastDeparture).count
         let ticks = greetingInterval != nil ? 0 : UInt32(truncatingIfNeeded: elapsed / 1_000 * 9 / 100)
         var flags: Heartbeat.Flags = isEnding ? .isEnding : []
-        if retransmits { flags.insert(.retransmits) }
+        if retransmits { flags.formUnion([.retransmits, .confirmsNacks]) }
+        if exchange(&hasSentFEC, with: false) { flags.insert(.hasFEC) }
+        var heartbeat = Heartbeat(
+            ssrc: stream.ssrc, flags: flags, highestSequence: highestSequence, packetCount: packetCount)
+        if packetCount > 0 {
+            heartbeat.ageCentiseconds = UInt16(clamping: (now - firstDeparture).count / 10_000_000 + 1)
+        }
         var writer = CompoundWriter(&bytes)
         writer.write(
             SenderReport(
@@ -135,10 +162,7 @@ package struct SenderReports {
                 rtpTimestamp: lastTimestamp &+ ticks, packetCount: UInt32(truncatingIfNeeded: packetCount),
                 octetCount: UInt32(truncatingIfNeeded: octetCount)))
         writer.writeDescription(ssrc: stream.ssrc, name: name)
-        writer.write(
-            Heartbeat(
-                ssrc: stream.ssrc, flags: flags, highestSequence: highestSequence,
-                packetCount: packetCount))
+        writer.write(heartbeat)
         if isEnding { writer.writeBye(ssrc: stream.ssrc) }
         return writer.byteCount
     }

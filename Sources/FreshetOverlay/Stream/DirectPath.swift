@@ -11,6 +11,8 @@ package struct DirectPath: ~Copyable {
         package var isRIST = false
         /// RTCP is received and sent.
         package var hasControl = true
+        /// The FEC ports are open.
+        package var listensForFEC = false
         /// Set for a member of a group that repairs together.
         package var group: GroupPath.Configuration?
 
@@ -25,6 +27,7 @@ package struct DirectPath: ~Copyable {
     /// Its part in the repair of its group.
     package var group: GroupPath?
     var selector = SourceSelector()
+    var mtu = MTUMonitor()
     /// Where the source's reports come from, and NACKs go to.
     var sourceControl: PeerAddress?
     /// The last report of a sender that is not the source yet: it may be the only one.
@@ -73,4 +76,9 @@ package struct DirectPath: ~Copyable {
 extension PeerAddress {
     /// A group: 224.0.0.0/4 or ff00::/8.
     var isMulticast: Bool { v4.map { $0 >> 28 == 0xE } ?? (high >> 56 == 0xFF) }
+
+    /// A group that routers forward only from a named source: 232.0.0.0/8 or ff3x::/32 (RFC 4607 §1).
+    var isSourceSpecificGroup: Bool {
+        v4.map { $0 >> 24 == 232 } ?? (high >> 32 & 0xFFF0_FFFF == 0xFF30_0000)
+    }
 }

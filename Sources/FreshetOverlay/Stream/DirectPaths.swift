@@ -4,10 +4,6 @@ internal import FreshetWire
 /// The paths of a node that come straight from the source: chooses one source among the senders, reads its RTCP, runs
 /// repair, and notices silence and the end.
 package struct DirectPaths: ~Copyable {
-    /// Silence after which the user is notified.
-    private static let silenceNotice = Nanoseconds.seconds(1)
-    /// Between two attempts to join again while nothing comes: a switch may have forgotten the membership.
-    private static let rejoinInterval = Nanoseconds.seconds(3)
     /// Between the arrival times that two sockets give to datagrams of one moment.
     private static let stampTolerance = Nanoseconds.milliseconds(1)
     /// How soon silence and the end are looked at again while datagrams wait to be read.
@@ -35,8 +31,8 @@ package struct DirectPaths: ~Copyable {
     private var ending = StreamEnding()
     /// The source has ended its stream, and the next has not begun.
     private var isBetweenStreams = false
-    private var hasReportedSilence = false
-    private var rejoinDeadline: Instant
+    private var silence: SilenceMonitor
+    private var beginning: StreamBeginning
     /// Neither silence nor the end is decided before this.
     private var postponed = Instant.zero
 
@@ -45,7 +41,8 @@ package struct DirectPaths: ~Copyable {
         self.output = output
         isMerged = configuration.paths.count > 1 || configuration.tree != nil
         admission = SourceAdmission(configuration, output: output)
-        rejoinDeadline = context.now + DirectPaths.rejoinInterval
+        silence = SilenceMonitor(output: output, now: context.now)
+        beginning = StreamBeginning(waitingSince: context.now)
         paths = FixedRing(capacity: max(1, configuration.paths.count))
         for path in configuration.paths {
             paths.append(DirectPath(path, configuration, random: &context.random))
@@ -102,6 +99,10 @@ package struct DirectPaths: ~Copyable {
         } else if isBetweenStreams, ssrc == intake.ssrc, header.isRetransmission, mark.read(header.ssrc) {
             context.counters.add(.duplicates)
             return nil
+        } else if !mark.isRetransmission(header.ssrc),
+            admission.dropsEcho(header, from: id, at: arrival, paths, intake, context: &context)
+        {
+            return nil
         } else {
             let isTaken = admission.offer(packet, header, from: id, &paths, context: &context)
             beginIfDue(&intake, context: &context)
@@ -134,13 +135,13 @@ package struct DirectPaths: ~Copyable {
 
     /// The flags of a retransmission on a group's RTCP port; `nil` unless it fills a gap.
     mutating func admitRetransmission(
-        _ header: RTPHeader, _ path: Int, _ sender: PeerAddress, _ intake: borrowing Intake,
-        context: inout StageContext
+        _ header: RTPHeader, _ path: Int, _ sender: PeerAddress, on port: RetransmissionPort,
+        _ intake: borrowing Intake, context: inout StageContext
     ) -> PacketFlags? {
         guard paths[path].isRepairing, intake.hasSource, header.sourceSSRC == intake.ssrc else {
             return nil
         }
-        guard paths[path].group?.fillsGap(header.sequenceNumber, port: .control, now: context.now) == true
+        guard paths[path].group?.fillsGap(header.sequenceNumber, port: port, now: context.now) == true
         else {
             context.counters.add(.duplicates)
             return nil
@@ -166,7 +167,7 @@ package struct DirectPaths: ~Copyable {
         packet.info.epoch = intake.epoch
         intake.count(payloadByteCount: packet.byteCount, arrival: arrival, counters: &context.counters)
         intake.noteProgress(arrival)
-        resume(context: &context)
+        silence.resume(context: &context)
         return raw.take(packet, context: &context)
     }
 
@@ -201,6 +202,11 @@ package struct DirectPaths: ~Copyable {
         guard let start = admission.start.take() else { return }
         nextFlags = intake.hasSource ? .isDiscontinuity : []
         if start.hasTail { countLostTail(intake, counters: &context.counters) }
+        // A stream that began while the one before still came is joined late.
+        if let last = intake.lastProgress {
+            beginning.close(context: &context)
+            beginning = StreamBeginning(waitingSince: last)
+        }
         isBetweenStreams = false
         let name = output.describe(start.id.sender)
         intake.begin(start.id.ssrc, near: nil, at: start.arrival, name: name, context: &context)
@@ -234,8 +240,11 @@ package struct DirectPaths: ~Copyable {
         context: inout StageContext
     ) {
         if paths.isEmpty { return }
-        resume(context: &context)
-        if isNew { fec?.note(packet) }
+        silence.resume(context: &context)
+        if isNew {
+            beginning.note(packet)
+            fec?.note(packet)
+        }
         var isUnicast = false
         if let path {
             paths[path].lastArrival = max(paths[path].lastArrival, packet.info.arrival)
@@ -255,6 +264,7 @@ package struct DirectPaths: ~Copyable {
 
     /// A datagram came on an FEC port.
     mutating func readFEC(_ bytes: RawSpan, _ path: Int, _ sender: PeerAddress, context: inout StageContext) {
+        paths[path].mtu.noteFEC()
         if paths[path].selector.isChosenHost(sender) { fec?.take(bytes, context: &context) }
     }
 
@@ -262,6 +272,7 @@ package struct DirectPaths: ~Copyable {
     @inline(never)
     private mutating func readRequestedFEC(_ bytes: RawSpan, context: inout StageContext) {
         guard fec != nil, unicast?.isActive == true else { return context.counters.add(.foreign) }
+        unicast?.noteRequestedFEC()
         fec?.take(bytes, context: &context)
     }
 
@@ -295,6 +306,9 @@ package struct DirectPaths: ~Copyable {
         context: inout StageContext
     ) {
         readEarlyControl(&intake, context: &context)
+        if let status = SourceStatus(packet.bytes) {
+            paths[path].mtu.note(status.report, status.heartbeat, from: sender, at: packet.info.arrival)
+        }
         if paths[path].selector.sender != nil { read(packet, path, sender, &intake, context: &context) }
         // A RIST source that restarts after a crash waits for an answer before it sends.
         let hasSource =
@@ -343,6 +357,7 @@ package struct DirectPaths: ~Copyable {
     ) {
         let (bytes, arrival) = (packet.bytes, packet.info.arrival)
         let isSource = paths[path].selector.isChosenHost(sender)
+        if isSource, beginning.isUndecided { readBeginning(bytes, path, at: arrival, intake) }
         paths[path].group?.read(bytes, from: sender, isSource: isSource, now: context.now)
         guard isSource else { return }
         paths[path].group?.noteControlArrival(arrival, readAt: context.now)
@@ -371,33 +386,41 @@ package struct DirectPaths: ~Copyable {
         unicast?.read(bytes, ssrc: intake.ssrc, arrival: arrival, now: max(arrival, context.now))
     }
 
-    // MARK: Silence and the end
-
-    @inline(__always)
-    private mutating func resume(context: inout StageContext) {
-        if hasReportedSilence { context.report(.resumed) }
-        hasReportedSilence = false
+    /// Has the group request the beginning of the stream, if a heartbeat in `bytes` shows that it is owed.
+    private mutating func readBeginning(
+        _ bytes: RawSpan, _ path: Int, at arrival: Instant, _ intake: borrowing Intake
+    ) {
+        guard configuration.tree == nil, intake.isRTP, let heartbeat = SourceStatus(bytes)?.heartbeat,
+            heartbeat.ssrc == intake.ssrc, arrival >= intake.epochStart - DirectPaths.stampTolerance
+        else { return }
+        let last = intake.peek(UInt16(truncatingIfNeeded: heartbeat.highestSequence))
+        let isInGroup = paths[path].group != nil
+        if let end = beginning.note(
+            heartbeat, last: last, at: arrival, latency: latency, isInGroup: isInGroup)
+        {
+            paths[path].group?.link.node.claimBeginning(until: end)
+        }
     }
+
+    // MARK: Silence and the end
 
     /// Reports silence and joins groups again; true when the source has ended the stream.
     mutating func judge(_ intake: inout Intake, isDrained: Bool, context: inout StageContext) -> Bool {
         let now = context.now
         if !isDrained { postponed = now + DirectPaths.backlogDelay }
         guard isDrained, !paths.isEmpty else { return false }
-        let silence = now - intake.lastArrival
-        if silence >= DirectPaths.silenceNotice, !hasReportedSilence {
-            hasReportedSilence = true
-            context.report(.silent(silence))
+        silence.judge(&paths, intake, isMerged: isMerged, context: &context)
+        for index in indices {
+            let path = paths[index].configuration
+            if let notice = paths[index].mtu.judge(path, output: output) { context.report(.notice(notice)) }
         }
-        if isMerged, intake.hasSource { for index in indices { watch(index, intake, context: &context) } }
-        if silence >= DirectPaths.rejoinInterval, now >= rejoinDeadline {
-            rejoinDeadline = now + DirectPaths.rejoinInterval
-            for index in indices { output.rejoin(path: index) }
-        }
-        if !intake.isRTP { ending.disbelieve(after: intake.lastArrival) }
+        beginning.advance(paths, context: &context)
+        // An echo has the stream's SSRC, so a BYE may be the echo's.
+        let hasOwnSSRC = intake.isRTP && !admission.echoes.isActive(at: now)
+        if !hasOwnSSRC { ending.disbelieve(after: intake.lastArrival) }
         guard byeDeadline != nil else { return false }
         for index in indices
-        where paths[index].selector.mayGoOn(now, hasSSRC: intake.isRTP)
+        where paths[index].selector.mayGoOn(now, hasSSRC: hasOwnSSRC)
             || isMerged && paths[index].goesOn(now)
             || admission.hasStandby(now)
         {
@@ -417,30 +440,12 @@ package struct DirectPaths: ~Copyable {
 
     /// Forgets the source that has ended its stream, so that the next is followed at once.
     private mutating func awaitNextStream(_ intake: borrowing Intake, context: inout StageContext) {
-        countLostTail(intake, counters: &context.counters)
+        countLostEnds(intake, context: &context)
         context.report(DirectPaths.awaitingNextStream)
         stopRepair(ssrc: intake.ssrc)
         for index in indices { paths[index].forgetSource() }
         isBetweenStreams = true
-        hasReportedSilence = true
-    }
-
-    /// Reports a path that is silent while the stream comes by another, and joins its group again.
-    private mutating func watch(_ path: Int, _ intake: borrowing Intake, context: inout StageContext) {
-        guard paths[path].byeAt == nil else { return }
-        let silence = intake.lastArrival - max(paths[path].lastArrival, intake.epochStart)
-        let isSilent = silence >= DirectPaths.silenceNotice
-        if isSilent != (paths[path].rejoinDeadline != nil) {
-            let name = output.describe(paths[path].configuration.address)
-            let lapse = "nothing has come by \(name) for \(silence.count / 1_000_000) ms"
-            context.report(
-                .notice(
-                    isSilent ? "\(lapse); the stream goes on without it" : "packets come by \(name) again"))
-            paths[path].rejoinDeadline = isSilent ? context.now : nil
-        }
-        guard let due = paths[path].rejoinDeadline, due <= context.now else { return }
-        paths[path].rejoinDeadline = context.now + DirectPaths.rejoinInterval
-        output.rejoin(path: path)
+        silence.expectSilence()
     }
 
     /// When the stream ends after a BYE. A tree reports the end itself.
@@ -448,18 +453,20 @@ package struct DirectPaths: ~Copyable {
 
     /// When ``judge(_:isDrained:context:)`` is due.
     func judgingDeadline(_ intake: borrowing Intake) -> Instant? {
-        var deadline: Instant?
-        if !paths.isEmpty {
-            let last = intake.lastArrival
-            if !hasReportedSilence { deadline = earliest(deadline, last + DirectPaths.silenceNotice) }
-            deadline = earliest(deadline, max(rejoinDeadline, last + DirectPaths.rejoinInterval))
-            deadline = earliest(deadline, byeDeadline)
-        }
+        if paths.isEmpty { return nil }
+        let deadline = earliest(
+            silence.deadline(after: intake.lastArrival), earliest(byeDeadline, beginning.deadline))
         return deadline.map { max($0, postponed) }
     }
 
+    /// The stream is over: counts what is missing before the first packet that came, and after the last.
+    mutating func countLostEnds(_ intake: borrowing Intake, context: inout StageContext) {
+        beginning.close(context: &context)
+        countLostTail(intake, counters: &context.counters)
+    }
+
     /// Counts the packets that the source announced and that never came, after the last one that did.
-    func countLostTail(_ intake: borrowing Intake, counters: inout Counters) {
+    private func countLostTail(_ intake: borrowing Intake, counters: inout Counters) {
         guard let highest = intake.highest, ending.announcedSequence != nil else { return }
         counters.add(
             .lost,

@@ -23,8 +23,8 @@ package struct GroupLink: ~Copyable {
 
     /// The rules of repair.
     package var node: GroupRepair
-    /// This host's address on the group's interface. Senders near it are on the same segment.
-    package var host: PeerAddress?
+    /// The prefixes of the group's interface. Without any, every sender counts as a neighbour.
+    package var prefixes: [AddressPrefix] = []
     /// The group's RTCP address.
     let control: PeerAddress
     private let media: PeerAddress
@@ -34,6 +34,7 @@ package struct GroupLink: ~Copyable {
     private var oldest = 0
     private var buffer = DatagramBuffer()
     private var hasUsedMediaPort = false
+    private var hasReportedDeadPath = false
     /// How many refusals are in the counters already.
     private var countedRefusals: UInt64 = 0
 
@@ -46,11 +47,9 @@ package struct GroupLink: ~Copyable {
         self.control = control
     }
 
-    /// True for a sender on the same segment as far as addresses tell: the same /24 of IPv4, or /64 of IPv6.
+    /// True for a sender on this host's link.
     package func isNear(_ sender: PeerAddress) -> Bool {
-        guard let host else { return true }
-        guard host.isIPv4 == sender.isIPv4 else { return false }
-        return host.isIPv4 ? host.subnet == sender.subnet : host.high == sender.high
+        prefixes.isEmpty || prefixes.contains { $0.contains(sender) }
     }
 
     /// When the node wants to be run next.
@@ -95,10 +94,9 @@ package struct GroupLink: ~Copyable {
         let (now, hadUsedMediaPort) = (context.now, hasUsedMediaPort)
         node.advance(to: now)
         while let transmit = buffer.write({ node.nextTransmit(into: &$0, now: now) }) {
-            guard let address = address(of: transmit.destination) else { continue }
             buffer.read(transmit.byteCount) {
                 context.counters.add(.requestsOut, ifRequest: $0)
-                send(transmit.destination == .segment ? .segmentControl : .control, $0, address)
+                route($0, to: transmit.destination, now: now, send)
             }
         }
         while let repair = node.nextRepair(pool: context.pool, now: now) {
@@ -111,11 +109,39 @@ package struct GroupLink: ~Copyable {
         let refusals = node.counts.refused &+ node.counts.overLimit &+ node.counts.ignored
         context.counters.add(.requestsRefused, Int(refusals &- countedRefusals))
         countedRefusals = refusals
+        if !hasReportedDeadPath, node.feedbackPath.isDead, let source = sourceAddress {
+            hasReportedDeadPath = true
+            context.report(
+                .notice(
+                    "the source at \(describe(source)) answers no NACK, so it retransmits nothing; "
+                        + "let UDP from this host reach it, or send with FEC, such as --fec rlc:20%"))
+        }
         guard hasUsedMediaPort, !hadUsedMediaPort else { return }
         context.report(
             .notice(
                 "a receiver of \(describe(media)) takes retransmissions only on the media port, where they can "
                     + "disturb other players; update it, or run it with --repair off"))
+    }
+
+    private var sourceAddress: PeerAddress? { node.source.flatMap { address(of: .peer($0)) } }
+
+    /// Sends a control datagram. One that a member has for the group takes the way that its ``FeedbackPath`` says.
+    private func route(
+        _ bytes: RawSpan, to destination: Destination, now: Instant,
+        _ send: (Kind, RawSpan, PeerAddress) -> Void
+    ) {
+        let route = destination == .group ? node.feedbackPath.route(at: now) : .group
+        guard route != .group, let source = sourceAddress else {
+            guard let address = address(of: destination) else { return }
+            return send(destination == .segment ? .segmentControl : .control, bytes, address)
+        }
+        send(.control, bytes, source)
+        if route == .both {
+            send(.control, bytes, control)
+        } else if node.hasLocalRepairer {
+            // It suppresses the neighbours' NACKs sooner than the confirmation would.
+            send(.segmentControl, bytes, control)
+        }
     }
 
     /// A function of its own: in the loop the compiler puts each packet on the heap.
@@ -126,6 +152,15 @@ package struct GroupLink: ~Copyable {
         counters.add(.repairsOut)
         counters.add(.repairBytesOut, packet.byteCount)
         let ssrc = node.configuration.ssrc
+        if port == .controlInHalves {
+            for index in 0..<2 {
+                let count = buffer.write {
+                    RetransmissionHalf.write(packet.bytes, isSecond: index == 1, from: ssrc, into: &$0)
+                }
+                if let count { buffer.read(count) { send(kind, $0, control) } }
+            }
+            return
+        }
         if port == .control,
             let count = buffer.write({ GroupRetransmission.write(packet.bytes, from: ssrc, into: &$0) })
         {

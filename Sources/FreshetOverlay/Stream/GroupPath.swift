@@ -11,7 +11,7 @@ package struct GroupPath: ~Copyable {
     package struct Configuration {
         /// The group's RTCP address.
         package var control: PeerAddress
-        /// Only the source is heard in the group, so NACKs go to it by unicast.
+        /// This member hears only the source in the group, so NACKs go to that by unicast.
         package var isSourceSpecific = false
         /// The parameters of repair; `nil`: derived from the node's.
         package var repair: GroupConfiguration?
@@ -25,6 +25,7 @@ package struct GroupPath: ~Copyable {
     /// Packets wait in the socket for longer than a neighbour would for a retransmission, so they are not cached.
     package var isReadRarely = false
     private var localSource = LocalSource(ownAddresses: [])
+    private var halves = RetransmissionAssembler()
     private var consent: RepairConsent
     private let expectsRepair: Bool
 
@@ -37,6 +38,8 @@ package struct GroupPath: ~Copyable {
         repair.name = CanonicalName(String(random.next(), radix: 36))
         repair.assumeSmallGroup(latency: node.latency)
         if configuration.isSourceSpecific { repair.feedback = .unicast }
+        repair.fallsBackToGroup = !media.isSourceSpecificGroup
+        repair.gapCapacity = 1024
         if node.repair == .digest { repair.feedback = .digest }
         if node.repair == .designated {
             repair.role = .designatedReceiver
@@ -57,8 +60,8 @@ package struct GroupPath: ~Copyable {
     /// When ``transmit(path:by:context:)`` is due.
     var deadline: Instant? { isActive ? link.deadline : nil }
 
-    mutating func setHost(_ address: PeerAddress?, own: [PeerAddress]) {
-        link.host = address
+    mutating func setLink(_ prefixes: [AddressPrefix], own: [PeerAddress]) {
+        link.prefixes = prefixes
         localSource.ownAddresses = own
     }
 
@@ -67,6 +70,7 @@ package struct GroupPath: ~Copyable {
         consent.reset()
         link.node.restart(mediaSSRC: ssrc)
         localSource.reset()
+        halves = RetransmissionAssembler()
     }
 
     /// A packet of the stream came; `port` shows where, if it is a retransmission.
@@ -80,6 +84,13 @@ package struct GroupPath: ~Copyable {
     /// A packet is retransmitted to the group; true when it fills a gap here.
     mutating func fillsGap(_ number: UInt16, port: RetransmissionPort = .media, now: Instant) -> Bool {
         link.node.noteNeighboursRepair(number, port: port, now: now)
+    }
+
+    /// `datagram` of the source holds `half`. Returns the retransmitted packet once both of its halves have come.
+    mutating func assemble(_ half: RetransmissionHalf, in datagram: borrowing Packet, pool: PacketPool)
+        -> Packet?
+    {
+        halves.take(half, in: datagram, pool: pool)
     }
 
     /// RTCP came from anybody; `isSource` when it came from the source's host.

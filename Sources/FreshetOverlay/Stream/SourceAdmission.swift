@@ -21,6 +21,7 @@ struct SourceAdmission: ~Copyable {
     var candidates: SourceCandidates
     /// Set by the calls below, for the caller to take.
     var start: Start?
+    private(set) var echoes = EchoFilter()
     private var failover: SourceFailover
     /// `nil` where a tree names the source and reports its numbers, and in a simulation. No packet is held there either.
     private var continuity: SequenceContinuity?
@@ -93,6 +94,23 @@ struct SourceAdmission: ~Copyable {
     }
 
     // MARK: Other senders
+
+    /// True when a packet of a sender that is not its path's source is a copy of the source's. It is counted here.
+    @inline(never)
+    mutating func dropsEcho(
+        _ header: RTPHeader, from id: SourceID, at arrival: Instant, _ paths: borrowing Paths,
+        _ intake: borrowing Intake, context: inout StageContext
+    ) -> Bool {
+        let verdict = echoes.judge(header, from: id.sender, at: arrival, paths[id.path].selector, intake)
+        if verdict == .original { return false }
+        context.counters.add(.foreign)
+        guard verdict == .firstEcho else { return true }
+        context.report(
+            .notice(
+                "\(output.describe(id.sender)) sends an echo of this stream, which is ignored; "
+                    + "a relay's output may lead back here"))
+        return true
+    }
 
     /// A packet came from a sender that is not its path's source, with `header` if it is RTP. True when the sender is
     /// the source now and the packet is to be taken; otherwise it is held or counted.

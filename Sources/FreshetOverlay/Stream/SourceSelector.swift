@@ -28,8 +28,8 @@ struct SourceSelector {
     private(set) var hasRepeated = false
     /// The longest time between two packets of late: it shrinks by a sixteenth of the time that passes.
     private var longestPause = Nanoseconds.milliseconds(20)
-    /// The chosen source was marked as a repair when it was chosen: it may be a member that repairs another's stream.
-    private var isChosenByRepair = false
+    /// When the source was chosen, if it was marked as a repair then: it may be a member that repairs another's stream.
+    private var chosenByRepairAt: Instant?
     /// The chosen source has come back after it was replaced.
     private var isIntermittent = false
     /// The source that another took the place of, and when.
@@ -54,7 +54,7 @@ struct SourceSelector {
     ) {
         let (isOriginal, isBack) = (isOriginal(ssrc, isRepair: isRepair), isBack(sender, ssrc, arrival))
         isIntermittent = isBack
-        isChosenByRepair = isRepair
+        chosenByRepairAt = isRepair ? arrival : nil
         if isBack || isOriginal {
             replaced = nil
         } else if let former = self.sender, former != sender, !awaitsReturn(arrival) {
@@ -72,9 +72,13 @@ struct SourceSelector {
             || isSilent(arrival)
     }
 
-    /// Who joins a group may hear a member's repair before the source itself.
+    /// Who joins a group may hear a member's repair before the source itself. A sender that goes on for longer is a source
+    /// with an odd SSRC, and the one with the even SSRC is its echo.
     func isOriginal(_ ssrc: UInt32, isRepair: Bool) -> Bool {
-        isChosenByRepair && !isRepair && ssrc == self.ssrc
+        guard let chosenByRepairAt, lastArrival - chosenByRepairAt < SourceSelector.silenceFloor else {
+            return false
+        }
+        return !isRepair && ssrc == self.ssrc
     }
 
     /// True for the source that was replaced a moment ago.

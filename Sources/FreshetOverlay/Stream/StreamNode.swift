@@ -111,15 +111,16 @@ package struct StreamNode: ~Copyable {
         tree?.originate(packet, context: &context)
     }
 
-    /// This host has `address` on the interface of direct path `path`, and the addresses `own` in all.
-    package mutating func setHost(_ address: PeerAddress?, own: [PeerAddress], path: Int) {
-        direct.paths[path].group?.setHost(address, own: own)
+    /// The interface of direct path `path` has `prefixes`, and this host has the addresses `own`.
+    package mutating func setLink(_ prefixes: [AddressPrefix], own: [PeerAddress], path: Int) {
+        direct.paths[path].group?.setLink(prefixes, own: own)
     }
 
     @inline(__always)
     private mutating func receiveMedia(
         _ packet: consuming Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
     ) {
+        direct.paths[path].mtu.noteMedia(byteCount: packet.byteCount)
         guard direct.isRTP(packet, from: sender) else { return receiveRaw(packet, sender, context: &context) }
         receiveRTP(packet, path, sender, context: &context)
     }
@@ -152,27 +153,43 @@ package struct StreamNode: ~Copyable {
         if whole.byteCount > 0 { deliver(whole, context: &context) }
     }
 
-    /// RTCP, which in a group may wrap a retransmission.
+    /// RTCP, which in a group may wrap a retransmission or half of one.
     private mutating func receiveControl(
         _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
     ) {
-        guard let bytes = GroupRetransmission.packet(in: packet.bytes) else {
-            if let proven = authenticator?.proven(packet, from: sender, now: context.now) {
-                direct.readControl(proven, path, sender, &intake, context: &context)
-            } else {
-                direct.readControl(packet, path, sender, &intake, context: &context)
-            }
-            return direct.review(&intake, isDrained: false, context: &context)
+        let arrival = packet.info.arrival
+        if let bytes = GroupRetransmission.packet(in: packet.bytes) {
+            return receiveRetransmission(bytes, path, sender, on: .control, at: arrival, context: &context)
         }
+        if let half = RetransmissionHalf(in: packet.bytes) {
+            guard direct.paths[path].selector.isChosenHost(sender),
+                let whole = direct.paths[path].group?.assemble(half, in: packet, pool: context.pool)
+            else { return }
+            return receiveRetransmission(
+                whole.bytes, path, sender, on: .controlInHalves, at: arrival, context: &context)
+        }
+        if let proven = authenticator?.proven(packet, from: sender, now: context.now) {
+            direct.readControl(proven, path, sender, &intake, context: &context)
+        } else {
+            direct.readControl(packet, path, sender, &intake, context: &context)
+        }
+        direct.review(&intake, isDrained: false, context: &context)
+    }
+
+    private mutating func receiveRetransmission(
+        _ bytes: RawSpan, _ path: Int, _ sender: PeerAddress, on port: RetransmissionPort,
+        at arrival: Instant,
+        context: inout StageContext
+    ) {
         if authenticator?.admits(bytes, from: sender, as: .peer, context: &context) == false { return }
         // Without a free packet the gap stays open, and is requested again.
         guard let header = RTPHeader(parsing: bytes), header.payloadByteCount > 0,
-            let flags = direct.admitRetransmission(header, path, sender, intake, context: &context),
+            let flags = direct.admitRetransmission(header, path, sender, on: port, intake, context: &context),
             var unwrapped = context.allocate()
         else { return }
         unwrapped.append(bytes)
-        unwrapped.info.arrival = packet.info.arrival
-        take(unwrapped, header, flags, from: .direct(path, .control), context: &context)
+        unwrapped.info.arrival = arrival
+        take(unwrapped, header, flags, from: .direct(path, port), context: &context)
     }
 
     private mutating func receiveFromTree(
@@ -398,7 +415,7 @@ package struct StreamNode: ~Copyable {
         if hasEnded { return }
         (hasEnded, hasNews) = (true, true)
         direct.admission.candidates.dropHeld(counters: &context.counters)
-        if tree == nil { direct.countLostTail(intake, counters: &context.counters) }
+        if tree == nil { direct.countLostEnds(intake, context: &context) }
     }
 
     /// When ``advance(isDrained:context:)`` is due if nothing comes.

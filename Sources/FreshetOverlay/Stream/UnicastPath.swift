@@ -3,7 +3,14 @@ internal import FreshetWire
 
 /// Repair by NACKs to the source's RTCP port. The rules are those of ``RepairReceiver``.
 struct UnicastPath: ~Copyable {
+    /// For so long no FEC is requested after it has failed to come.
+    private static let fecPause = Nanoseconds.seconds(30)
+
     private var node: RepairReceiver
+    /// When FEC was first requested in place of copies, while none has ever come. It is longer than the media, so a small
+    /// MTU may drop it.
+    private var fecRequestedAt: Instant?
+    private var hasFECArrived = false
     private var consent: RepairConsent
     private var buffer = DatagramBuffer()
     /// When ``transmit(to:by:context:)`` is due.
@@ -52,6 +59,21 @@ struct UnicastPath: ~Copyable {
         if isActive { deadline = node.nextDeadline }
     }
 
+    /// The source has answered a NACK with FEC.
+    mutating func noteRequestedFEC() {
+        hasFECArrived = true
+        node.avoidsFEC = false
+    }
+
+    /// Requests copies alone once FEC has stayed away for a latency.
+    private mutating func judgeFEC(now: Instant) {
+        if hasFECArrived { return }
+        if exchange(&node.hasRequestedFEC, with: false) { fecRequestedAt = fecRequestedAt ?? now }
+        let waited = now - (fecRequestedAt ?? now)
+        if waited >= UnicastPath.fecPause { fecRequestedAt = nil }
+        node.avoidsFEC = waited >= node.latency && waited < UnicastPath.fecPause
+    }
+
     /// RTCP of the source came at `arrival`.
     mutating func read(_ bytes: RawSpan, ssrc: UInt32, arrival: Instant, now: Instant) {
         if consent.read(bytes, ssrc: ssrc) { node.reset() }
@@ -71,6 +93,7 @@ struct UnicastPath: ~Copyable {
         to source: (path: Int, address: PeerAddress)?, by output: any NodeOutput, context: inout StageContext
     ) {
         let now = context.now
+        judgeFEC(now: now)
         node.advance(to: now)
         deadline = nil
         guard let source else { return }

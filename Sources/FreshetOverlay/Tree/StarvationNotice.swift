@@ -17,9 +17,18 @@ struct StarvationNotice {
         case unreachable =
             "no parent answers; UDP may be blocked, which freshet doctor with the join URL checks"
         case upstream = "the parent answers, but has nothing to forward"
+        case tooLong = """
+            the parent answers and has the stream, so the path's MTU is probably too small; \
+            the source needs --ts-packets 6, or 5 if it signs
+            """
     }
 
+    /// A parent that has forwarded so many packets in a silence does not simply lose them.
+    private static let forwardedLimit: Int64 = 32
+
     private var reported: [Cause] = []
+    /// The highest packet of the parent when it was first known in this silence.
+    private var parentStart: Int64?
     /// When a member that had waited was first seen with a parent to ask.
     private var offeredAt: Instant?
     /// Why the coordinator has no reliable parent for the member.
@@ -59,10 +68,19 @@ struct StarvationNotice {
     ) {
         let silence = context.now - (lastPacket ?? connectedAt)
         if let lastPacket, let trialAt, lastPacket - trialAt > Self.silenceLimit { coordinatorCause = nil }
+        if silence < Self.silenceLimit / 2 { parentStart = nil }
+        parentStart = parentStart ?? node.parentSequence
         guard silence >= StarvationNotice.silenceLimit + (lastPacket == nil ? Self.joinGrace : .zero) else {
             if !reported.isEmpty { context.report(.resumed) }
             (offeredAt, reportedCoordinatorCause) = (nil, nil)
             return reported.removeAll(keepingCapacity: true)
+        }
+        if let parentStart, node.parentSequence ?? parentStart >= parentStart + Self.forwardedLimit,
+            node.parentSequence ?? .min >= (node.highestSequence ?? .min) + Self.forwardedLimit
+        {
+            guard !reported.contains(.tooLong), hasLasted(context.now) else { return }
+            reported.append(.tooLong)
+            return Self.report(silence, Cause.tooLong.rawValue, context: &context)
         }
         if let coordinatorCause {
             guard exchange(&reportedCoordinatorCause, with: coordinatorCause) != coordinatorCause else {

@@ -193,6 +193,7 @@ package struct TreePath: ~Copyable {
         let info = packet.info
         // Late packets of the epoch before are dropped.
         guard info.epoch == inputEpoch || restart(with: info, context: &context) else { return }
+        node.delivery.packetByteCount = max(node.delivery.packetByteCount, UInt16(clamping: packet.byteCount))
         if info.isDamaged { node.delivery.damagedCount &+= 1 }
         guard note(packet, from: nil, now: context.now),
             let repairSymbol = fecStripe?.repairSymbol(after: packet, pool: context.pool)

@@ -85,7 +85,8 @@ import Testing
         #expect(bench.records[1001]?.healed == 50)
         #expect(bench.records[1001]?.sourceRepairs == 1)
         #expect((bench.records[1001]?.groupRequests ?? 99) <= 20)
-        #expect(bench.members.dropFirst().allSatisfy { $0.node.counts.suppressed == 0 })
+        // The source's confirmation suppresses the others.
+        #expect(bench.members.dropFirst().contains { $0.node.counts.suppressed > 0 })
     }
 
     @Test func theDesignatedReceiverServesDigestsAndRequestsWhatItLacks() {

@@ -6,6 +6,24 @@ import Testing
 @testable import FreshetOverlay
 
 @Suite struct SenderNodeTests {
+    @Test(
+        arguments: [(Delivery.stored, true, 400), (.realTime, true, 0), (.stored, false, 0)]
+            as [(Delivery, Bool, Int64)])
+    func `only a file waits for routers, which meanwhile get reports`(
+        delivery: Delivery, passesRouters: Bool, delay: Int64
+    ) throws {
+        var group = SenderDestination(SenderBench.group)
+        group.passesRouters = passesRouters
+        let bench = SenderBench([group])
+        try bench.give(0..<1) {
+            $0.flags.insert(.hasMediaTime)
+            $0.flags.delivery = delivery
+        }
+        try bench.run(milliseconds: 500)
+        #expect(bench.media.map(\.milliseconds) == [delay])
+        #expect(bench.reports.count { $0.milliseconds < delay } == delay / 20)
+    }
+
     private let viewer = SenderDestination(SenderBench.host(1))
     private let rist = SenderDestination(SenderBench.host(2), scheme: .rist)
     private let viewerControl = SenderBench.host(1, port: 5005)

@@ -112,7 +112,7 @@ import Testing
         for index in 1...SenderReports.openingCount + 1 {
             #expect(reports.deadline == now)
             let told = try write(&reports, at: now)
-            #expect(told.heartbeat.flags == .retransmits)
+            #expect(told.heartbeat.flags == [.retransmits, .confirmsNacks])
             now =
                 now
                 + (index < SenderReports.openingCount

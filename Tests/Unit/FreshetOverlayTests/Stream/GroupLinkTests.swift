@@ -40,11 +40,10 @@ import Testing
         let group = try #require(PeerAddress("239.255.7.7:5004"))
         var random = PRNG(seed: 3)
         var link = GroupLink(configuration, media: group, control: group, random: &random)
-        let senders = ["192.0.2.9:1", "192.0.3.1:1", "[2001:db8::9]:1", "[2001:db8:0:1::1]:1"].compactMap {
-            PeerAddress($0)
-        }
-        for (host, near) in [("192.0.2.1:0", [0]), ("[2001:db8::1]:0", [2]), ("unknown", [0, 1, 2, 3])] {
-            link.host = PeerAddress(host)
+        let senders = ["192.0.2.9:1", "192.0.2.200:1", "192.0.3.1:1"].compactMap { PeerAddress($0) }
+        let host = try #require(PeerAddress("192.0.2.1:0"))
+        for (bitCounts, near) in [([25], [0]), ([24], [0, 1]), ([22], [0, 1, 2]), ([], [0, 1, 2])] {
+            link.prefixes = bitCounts.map { AddressPrefix(host, bitCount: 96 + $0) }
             let found = senders.indices.filter { link.isNear(senders[$0]) }
             #expect(found == near)
         }
