@@ -45,7 +45,9 @@ public struct AddressReflector: Sendable {
         case .locate(let nonce):
             let cookie = cookie(for: address, nonce: nonce)
             let sighting = Sighting(nonce: nonce, address: address, cookie: cookie)
-            return LinkMessage.located(sighting).write(into: &bytes, ssrc: 0)
+            let count = LinkMessage.located(sighting).write(into: &bytes, ssrc: 0)
+            guard count > 0, let padding = packets.next(), MTUProbe.isPadding(padding) else { return count }
+            return MTUProbe.pad(&bytes, from: count, to: datagram.byteCount)
         case .probePacket(let nonce, let index):
             let stamp = UInt64(bitPattern: arrival.nanoseconds)
             return LinkMessage.probeArrival(nonce: nonce, index: index, stamp: stamp).write(

@@ -12,6 +12,8 @@ package struct MemberReception: Sendable {
     package private(set) var kilobits: UInt32 = 0
     package private(set) var latencyMilliseconds: UInt32 = 0
     package private(set) var paths = PathReport()
+    /// The length of a source's longest packet; 0 if it does not say.
+    package private(set) var packetByteCount: UInt16 = 0
     /// Packets in all.
     package private(set) var lostCount: UInt64 = 0
     package private(set) var repairedCount: UInt64 = 0
@@ -28,6 +30,7 @@ package struct MemberReception: Sendable {
         (kilobits, latencyMilliseconds, paths) = (
             delivery.kilobits, delivery.latencyMilliseconds, delivery.paths
         )
+        packetByteCount = delivery.packetByteCount
         lostCount &+= UInt64(delivery.lostCount)
         repairedCount &+= UInt64(delivery.repairedCount)
         emptyReportCount = kilobits == 0 && expectsMedia ? emptyReportCount + 1 : 0

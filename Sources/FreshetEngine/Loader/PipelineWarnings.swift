@@ -46,13 +46,7 @@ package struct PipelineWarnings {
                 found.append("the cache \(folder) is also that of \(other); give each its own folder")
             }
         }
-        let sources = stages[0].sources
-        for stage in stages {
-            for target in StageOutput(stage)?.targets ?? []
-            where sources.contains(where: { isLoop(from: $0, stages[0], to: target, stage) }) {
-                found.append("the destination '\(target)' is its own source")
-            }
-        }
+        found += SourceLoop.all(in: pipeline).map(\.description)
         var seen: Set<String> = []
         lines += found.filter { seen.insert($0).inserted }.map { "\(owner): \($0)" }
     }
@@ -107,30 +101,6 @@ package struct PipelineWarnings {
         return hosts.map { "the host name '\($0)' is not known now" }
             + interfaces.filter { !$0.isEmpty && (try? NetworkInterface.named($0)) == nil }
             .map { "this host has no interface '\($0)' now" }
-    }
-
-    private func isLoop(
-        from source: String, _ receiver: PlannedStage, to target: String, _ sender: PlannedStage
-    ) -> Bool {
-        guard URLParts.scheme(of: source) != nil, URLParts.scheme(of: target) != nil else {
-            return sender.role == .localOutput && !target.isEmpty
-                && RealPath.of(source) == RealPath.of(target)
-        }
-        guard let from = try? URLParts(source), let to = try? URLParts(target),
-            (try? from.port(from: 0)) == (try? to.port(from: 0))
-        else { return false }
-        let isSameHost =
-            PortClaim.numeric(from.host) == PortClaim.numeric(to.host)
-            || PortClaim.isAny(from.host) && PortClaim.isLoopback(to.host)
-        guard URLParts.Schemes.datagram.contains(source), URLParts.Schemes.datagram.contains(target) else {
-            // One SRT server has many streams, which the stream ID tells apart.
-            let isSameStream = from.scheme != "srt" || from.query == to.query || URLParts.isListener(source)
-            return isSameHost && from.scheme == to.scheme && from.path == to.path && isSameStream
-        }
-        // A bridge may send a group on by another interface.
-        let joined = PipelineWarnings.interface(of: from) ?? receiver.text(ifAny: "interface")
-        let used = PipelineWarnings.interface(of: to) ?? sender.text(ifAny: "interface")
-        return isSameHost && (joined == used || SocketAddress(to.host, port: 0)?.isMulticast != true)
     }
 
     private static func interface(of parts: URLParts) -> String? {

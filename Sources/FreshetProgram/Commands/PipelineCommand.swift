@@ -125,6 +125,9 @@ struct PipelineCommand {
             try Pipeline(description, given: given, settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
         }
         let pipeline = options.isDryRun ? try AssumedAddress.check(resolve) : try resolve()
+        if isBuiltIn, let loop = SourceLoop.all(in: pipeline).first(where: \.isDatagram) {
+            throw PipelineError(.usage, "\(loop.description); send to another address, port or interface")
+        }
         if !options.isQuiet { warnOfMissingPacer(in: pipeline, arguments) }
         if options.isDryRun {
             try DryRun.show(pipeline, isQuiet: options.isQuiet)

@@ -50,7 +50,7 @@ struct KeyTests {
             (["send", input, "--to", place.url("udp"), "--sign", keys.key], "relay --plain"),
             (["send", input, "--to", place.url("rtp", keys.signer)], "not signed with that key"),
             (
-                ["send", place.url("rtp", keys.signer), "--format", "rtp", "--to", place.url()],
+                ["send", place.url("rtp", keys.signer), "--format", "rtp", "--to", Place.local().url()],
                 "cannot check signer="
             ),
             (["record", place.url("udp", keys.signer), out], "signer= needs rtp://"),

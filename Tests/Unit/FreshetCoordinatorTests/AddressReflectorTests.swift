@@ -17,7 +17,7 @@ import Testing
 
     /// What the reflector answers to `asked`, and with how many bytes.
     private func answer(_ asked: [UInt8], from address: PeerAddress) -> (LinkMessage?, byteCount: Int) {
-        var bytes = [UInt8](repeating: 0, count: LinkMessage.byteCountLimit)
+        var bytes = [UInt8](repeating: 0, count: MTUProbe.byteCountLimit)
         var span = bytes.mutableSpan
         var raw = span.mutableBytes
         let count = reflector.answer(asked.span.bytes, from: address, into: &raw)
@@ -34,6 +34,21 @@ import Testing
         #expect(asked.count == LinkMessage.locateByteCount && told.byteCount == asked.count)
         let cookie = reflector.cookie(for: home, nonce: 77)
         #expect(told.0 == .located(Sighting(nonce: 77, address: home, cookie: cookie)))
+    }
+
+    @Test(arguments: [200, 1328, 1472])
+    func `a padded request gets an answer of its own length`(size: Int) {
+        var asked = bytes(.locate(nonce: 77))
+        let count = asked.count
+        asked += [UInt8](repeating: 1, count: size - count)
+        do {
+            var span = asked.mutableSpan
+            var raw = span.mutableBytes
+            let padded = MTUProbe.pad(&raw, from: count, to: size)
+            #expect(padded == size)
+        }
+        let told = answer(asked, from: home)
+        #expect(told.byteCount == size && told.0 == answer(bytes(.locate(nonce: 77)), from: home).0)
     }
 
     @Test func aCookieIsForOneAddressOneNonceAndOneReflector() throws {

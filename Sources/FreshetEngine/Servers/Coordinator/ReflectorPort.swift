@@ -10,7 +10,7 @@ final class ReflectorPort {
     private let pool = PacketPool(slotCount: 64)
     private let reflector: AddressReflector
     private let answer = UnsafeMutableRawBufferPointer.allocate(
-        byteCount: LinkMessage.byteCountLimit, alignment: 8)
+        byteCount: MTUProbe.byteCountLimit, alignment: 8)
     /// The port.
     let port: UInt16
 

@@ -111,6 +111,7 @@ enum StreamPage {
         writer.member("lost", summary.lostCount)
         writer.member("repaired", summary.repairedCount)
         writer.member("stripes", stream.coordinator.configuration.totalStripes)
+        writer.member("parity", stream.coordinator.configuration.hasParity)
     }
 
     private static func counts(_ stream: CoordinatedStream, _ writer: inout JSONWriter) {
@@ -134,6 +135,7 @@ enum StreamPage {
         if record.role == .source {
             writer.member("otherAddresses", record.endpoint.otherAddresses.map(\.description))
             writer.member("atCoordinator", record.endpoint.isAtCoordinator)
+            writer.member("packetBytes", record.reception.packetByteCount)
         }
         if let site = record.site.id { writer.member("site", site.description) }
         writer.member("reach", record.endpoint.reach.rawValue)

@@ -100,7 +100,7 @@ final class NodeDriver: NodeRunner {
                 }
             }
             if let (options, channel) = plan.tree {
-                let port = try sockets.openTree(at: options.address, channel: channel)
+                let port = try sockets.openTree(at: options.address, dscp: options.dscp, channel: channel)
                 let own = MemberAddresses(bound: options.address.with(port: port), coordinator: options.via)
                 configuration.tree = options.configuration(at: own.current)
                 addresses = own
@@ -219,6 +219,7 @@ final class NodeDriver: NodeRunner {
         try node.advance(isDrained: !context.isReadable && sockets.multicast.isDrained, context: &context)
         if !sockets.multicast.unwatched.isEmpty { try watchMulticast() }
         sockets.report(context: &context)
+        if sockets.hasMoved { sockets.reportAddresses(to: &node) }
         deliver(into: &output)
         if longerInterval != nil { followLoss(context: &context) }
         buffer.check(context: &context)

@@ -144,8 +144,8 @@ final class NodeSocket {
     }
 
     /// Leaves its group and joins it again: a switch may have forgotten the membership.
-    func rejoin() {
-        _ = listening.rejoin()
+    func rejoin(followsRoute: Bool) {
+        _ = listening.rejoin(followsRoute: followsRoute)
         expectDestination()
     }
 

@@ -23,8 +23,12 @@ final class NodeSockets: NodeOutput {
     var host: RunHost?
     /// What waits for the children, by stripe.
     @exclusivity(unchecked) private var queues: [SendQueue] = []
-    /// The direct paths that are members of a group, and the interface that each has named.
-    private var groups: [(path: Int, control: SocketAddress, interface: String?)] = []
+    /// The direct paths that have joined a group.
+    private var groups: [GroupInterface] = []
+    /// One of those is tried on another interface.
+    @exclusivity(unchecked) private var hasTrial = false
+    /// One of those may have moved to another interface, so ``reportAddresses(to:)`` is due.
+    @exclusivity(unchecked) private(set) var hasMoved = false
 
     /// What the kernel refused to send.
     @exclusivity(unchecked) private var failures = SendFailures()
@@ -42,6 +46,7 @@ final class NodeSockets: NodeOutput {
     ) throws(SystemCallError) -> DirectPath.Configuration {
         host?.noteReception(from: url.address)
         let media = try listen(.media(path), at: url.address, of: url, options)
+        if url.address.isMulticast { groups.append(GroupInterface(url, path: path, options, media: media)) }
         silence.add(url, path: path, options) { [weak media] in media?.listening.membership }
         context.reportStatus(silence.endpoint(of: path).map { ["waiting for \($0)"] } ?? [])
         let byteCount = media.listening.bufferByteCount
@@ -71,6 +76,7 @@ final class NodeSockets: NodeOutput {
             do {
                 try listen(
                     .fec(path), at: url.address.with(port: url.address.port + offset), of: url, options)
+                configuration.listensForFEC = true
             } catch { context.report(.notice("FEC is not received: \(error.message)")) }
         }
         return configuration
@@ -85,6 +91,7 @@ final class NodeSockets: NodeOutput {
         let listening = try ListeningSocket(
             address, interface: url.interface ?? options.interface, source: url.source ?? options.source,
             bufferByteCount: options.bufferByteCount, sharesPort: sharesPort)
+        if let dscp = url.dscp { try listening.socket.setDSCP(dscp) }
         let socket = NodeSocket(port, listening, at: address)
         // A signed packet is never split or renumbered.
         if case .media = port, options.authentication == nil {
@@ -107,25 +114,30 @@ final class NodeSockets: NodeOutput {
             ] {
                 let socket = try UDPSocket(url.address.family)
                 try socket.setHopLimit(hopLimit)
-                all.append(
-                    NodeSocket(port, try ListeningSocket(speaking: socket, interface: interface), at: control)
-                )
+                if let dscp = url.dscp { try socket.setDSCP(dscp) }
+                let member = NodeSocket(
+                    port, try ListeningSocket(speaking: socket, interface: interface), at: control)
+                all.append(member)
+                groups.last?.memberSockets.append(member)
             }
         } catch {
             context.report(.notice("no NACKs are sent: \(error.message)"))
             return nil
         }
-        groups.append((path, control, interface.flatMap { try? NetworkInterface.named($0).name }))
         var configuration = GroupPath.Configuration(control: control.peerAddress)
         configuration.isSourceSpecific = url.source != nil || options.source != nil
         return configuration
     }
 
     /// Opens the socket for a tree at `address`, and gives its port.
-    func openTree(at address: SocketAddress, channel: MemberChannel) throws(SystemCallError) -> UInt16 {
+    func openTree(at address: SocketAddress, dscp: Int?, channel: MemberChannel) throws(SystemCallError)
+        -> UInt16
+    {
         let listening = try ListeningSocket(
             address, interface: nil, source: nil, bufferByteCount: NodeSockets.treeBufferByteCount)
         _ = listening.socket.setSendBuffer(NodeSockets.treeBufferByteCount)
+        if let dscp { try listening.socket.setDSCP(dscp) }
+        multicast.dscp = dscp
         let bound = listening.socket.localAddress ?? address
         let socket = NodeSocket(.tree, listening, at: bound)
         all.append(socket)
@@ -138,15 +150,13 @@ final class NodeSockets: NodeOutput {
 
     /// Tells `node` this host's present addresses on the interfaces of its groups.
     func reportAddresses(to node: inout StreamNode) {
-        for group in groups {
-            let named = group.interface.flatMap { try? NetworkInterface.named($0) }
+        hasMoved = false
+        for group in groups where !group.memberSockets.isEmpty {
             // An interface that is gone may come back as it was.
-            if group.interface != nil, named == nil { continue }
-            let own = ((try? NetworkInterface.list()) ?? [])
-                .filter { !$0.isLoopback && (named == nil || $0.name == group.interface) }.flatMap(
-                    \.addresses)
-            let host = NetworkInterface.host(on: named, towards: group.control)
-            node.setHost(host, own: own.map(\.peerAddress), path: group.path)
+            guard let interface = group.current else { continue }
+            if !interface.isLoopback { group.pin(to: interface) }
+            let own = interface.isLoopback ? [] : interface.addresses.map(\.peerAddress)
+            node.setLink(interface.linkPrefixes, own: own, path: group.path)
         }
     }
 
@@ -159,11 +169,17 @@ final class NodeSockets: NodeOutput {
     /// Counts and reports what the kernel refused to send, and says where a silent group is joined.
     @inline(__always)
     func report(context: inout StageContext) {
+        if hasTrial { endTrials() }
         while let notice = silence.takeNotice() { context.report(.notice(notice)) }
         if failures.count == countedFailures { return }
         context.counters.add(.sendErrors, failures.count - countedFailures)
         countedFailures = failures.count
         if let notice = failures.takeNotice(now: context.now) { context.report(.notice(notice)) }
+    }
+
+    private func endTrials() {
+        for group in groups where group.endTrialIfResumed() { rejoin(path: group.path, followsRoute: true) }
+        hasTrial = groups.contains(where: \.isOnTrial)
     }
 
     /// When the packets that the kernel had no space for are tried again.
@@ -180,6 +196,9 @@ final class NodeSockets: NodeOutput {
             }
         let scope = all.first { $0.port == heardOn }?.scope ?? 0
         let destination = SocketAddress(address, scope: scope)
+        if case .member(let path) = port, !destination.isMulticast {
+            groups.first { $0.path == path }?.steer(to: destination, now: MonotonicClock.now)
+        }
         let failure =
             port == .multicast(.bridge)
             ? multicast.send(bytes, to: address) : all.first { $0.port == port }?.send(bytes, to: destination)
@@ -219,8 +238,16 @@ final class NodeSockets: NodeOutput {
 
     func rejoin(path: Int) {
         if tree == nil { silence.note(path, now: MonotonicClock.now) }
+        let group = groups.first { $0.path == path }
+        rejoin(path: path, followsRoute: group?.shouldFollowRoute(now: MonotonicClock.now) ?? false)
+        hasTrial = hasTrial || group?.isOnTrial == true
+    }
+
+    private func rejoin(path: Int, followsRoute: Bool) {
         for socket in all where [.media(path), .control(path), .fec(path)].contains(socket.port) {
-            socket.rejoin()
+            let former = socket.listening.interfaceIndex
+            socket.rejoin(followsRoute: followsRoute)
+            if socket.listening.interfaceIndex != former { hasMoved = true }
         }
         all.first { $0.port == .media(path) }?.listening.membership?.renewGroup()
     }
@@ -234,11 +261,4 @@ final class NodeSockets: NodeOutput {
     func close(_ port: MulticastPort) { multicast.close(port) }
 
     func describe(_ address: PeerAddress) -> String { SocketAddress(address).description }
-}
-
-extension NetworkInterface {
-    /// This host's address on `interface`, or else on the one that the kernel routes `group` by.
-    static func host(on interface: NetworkInterface?, towards group: SocketAddress) -> PeerAddress? {
-        (interface ?? sending(to: group))?.address(of: group.family)?.peerAddress
-    }
 }

@@ -102,6 +102,7 @@ final class ReceiverSockets: ReceiverHost {
         options.member.node.join.site = arguments.text("site")
         if arguments.flag("no-forward") { options.member.node.join.forwards = false }
         options.coordinator = coordinator
+        options.dscp = url.dscp ?? options.dscp
         options.authentication = try Authenticator.Configuration(url)
         options.member.multicast = try MulticastOptions.use(arguments)
         options.interface = try MulticastOptions.interface(arguments)

@@ -12,6 +12,12 @@ final class ControlPort {
 
     init(_ listening: consuming ListeningSocket) { self.listening = listening }
 
+    /// Passes over what was not sent to `group` on the interface that it has joined.
+    func accept(only group: SocketAddress) {
+        listening.socket.reportDestination()
+        reader.expect(group, interfaceIndex: listening.interfaceIndex)
+    }
+
     /// The descriptor to watch.
     var number: Int32 { listening.socket.number }
 
@@ -27,7 +33,7 @@ final class ControlPort {
                 guard case .success(let count) = result, count > 0 else { return context.pool.freeCount > 0 }
             }
             while let packet = reader.next(pool: context.pool) {
-                if reader.isOversized { continue }
+                if reader.isOversized || reader.isForOthers { continue }
                 take(packet, reader.sender, reader.arrival, &context)
             }
             if !reader.isDrained { return false }

@@ -33,12 +33,19 @@ struct DestinationRequest: Equatable {
         return request
     }
 
+    /// The interface that packets leave by.
+    private var outgoing: NetworkInterface? {
+        let usesNamed = url.address.isMulticast || url.address.isLimitedBroadcast || isSteered
+        let named = usesNamed ? interface.flatMap { try? NetworkInterface.named($0) } : nil
+        return named ?? NetworkInterface.routing(to: url.address)
+    }
+
+    /// True for a group whose packets may pass a router.
+    var passesRouters: Bool { url.address.isMulticast && ttl ?? 1 > 1 && outgoing?.isLoopback != true }
+
     /// The address, the interface that packets leave by, and their TTL if it is a group's or was given.
     var summary: String {
         let address = url.address
-        let usesNamed = address.isMulticast || address.isLimitedBroadcast || isSteered
-        let named = usesNamed ? interface.flatMap { try? NetworkInterface.named($0) } : nil
-        let outgoing = named ?? NetworkInterface.routing(to: address)
         let ttl = ttl ?? (address.isMulticast ? 1 : nil)
         return "\(address)" + (outgoing.map { " on \($0.name)" } ?? "") + (ttl.map { ", TTL \($0)" } ?? "")
     }
@@ -201,6 +208,11 @@ final class DestinationSet: SenderOutput {
 
     /// The sockets that the control port `index` belongs to.
     func channel(_ index: Int) -> SocketGroup { groups[index] }
+
+    /// True if `address` is that of one of its own media sockets.
+    func isOwn(_ address: SocketAddress) -> Bool {
+        queue.localAddresses.contains { $0.port == address.port }
+    }
 
     /// How many channels there are: each has its sockets, and a control port.
     var channelCount: Int { groups.count }

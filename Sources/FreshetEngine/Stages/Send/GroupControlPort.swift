@@ -9,8 +9,8 @@ struct GroupControlPort {
     let port: ControlPort
     /// The channel that sends to the group.
     let channel: Int
-    /// This host's address on the group's interface.
-    private(set) var host: PeerAddress?
+    /// The prefixes of the group's interface.
+    private(set) var prefixes: [AddressPrefix]
     private let address: SocketAddress
     private let interfaceName: String?
 
@@ -19,26 +19,34 @@ struct GroupControlPort {
         let address = request.url.controlAddress ?? request.url.address
         let name = request.url.interface ?? request.interface
         let interface = try name.map { (name) throws(SystemCallError) in try NetworkInterface.named(name) }
-        // The membership excludes this host, or the kernel would copy each packet of the stream back to it. Members on
-        // this host therefore also send their RTCP to the source by unicast (``GroupPath``).
         let outgoing = interface ?? NetworkInterface.sending(to: address)
-        let own = outgoing.flatMap { $0.isLoopback ? nil : $0.address(of: address.family) }
         port = ControlPort(
             try ListeningSocket(
-                address, interface: name, source: nil, except: own,
+                address, interface: name, source: nil, except: outgoing?.excludedSource(in: address),
                 bufferByteCount: GroupControlPort.bufferByteCount))
         self.channel = channel
         self.address = address
         interfaceName = interface?.name
-        host = NetworkInterface.host(on: interface, towards: address)
+        prefixes = outgoing?.linkPrefixes ?? []
     }
 
-    /// Interfaces or addresses have changed: joins again if the membership has gone, and updates ``host``.
+    /// Interfaces or addresses have changed: joins again if the membership has gone, and updates ``prefixes``.
     mutating func confirm() {
         port.confirm()
         let interface = interfaceName.flatMap { try? NetworkInterface.named($0) }
         if interfaceName == nil || interface != nil {
-            host = NetworkInterface.host(on: interface, towards: address)
+            prefixes = (interface ?? NetworkInterface.sending(to: address))?.linkPrefixes ?? []
         }
+    }
+}
+
+extension NetworkInterface {
+    /// The source that a sender on this interface excludes from its membership of `group`.
+    ///
+    /// An IPv4 membership is plain, since FRR and pimd forward nothing to one that excludes a source. An IPv6 one excludes
+    /// this host, or the stream would also reach sockets here that have joined the group on another interface. Members on
+    /// this host therefore send their RTCP to the source by unicast too (``GroupPath``).
+    func excludedSource(in group: SocketAddress) -> SocketAddress? {
+        isLoopback || group.family == .ipv4 ? nil : address(of: .ipv6)
     }
 }

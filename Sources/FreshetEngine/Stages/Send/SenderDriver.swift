@@ -16,6 +16,7 @@ final class SenderDriver {
     @exclusivity(unchecked) private var followDeadline: Instant?
     @exclusivity(unchecked) private var node: SenderNode
     @exclusivity(unchecked) private var peak = PeakMeter()
+    @exclusivity(unchecked) private var survey: GroupSurvey?
     private var followedAt = Instant.zero
     private var groups: [GroupControlPort] = []
     private let monitor: InterfaceMonitor
@@ -38,6 +39,9 @@ final class SenderDriver {
         var configuration = SenderConfiguration(
             destinations: output.destinations.map { $0.destination(channel: $1) }, repair: history.repair)
         configuration.fec = fec
+        for (index, destination) in output.destinations.enumerated() {
+            configuration.destinations[index].passesRouters = destination.request.passesRouters
+        }
         let monitor = InterfaceMonitor(hasRoutes: true)
         var poller: Poller?
         if configuration.retransmits {
@@ -57,7 +61,8 @@ final class SenderDriver {
         self.monitor = monitor
         self.poller = poller
         node = SenderNode(configuration, random: &random)
-        for group in groups { node.setHost(group.host, channel: group.channel) }
+        for group in groups { node.setLink(group.prefixes, channel: group.channel) }
+        survey = GroupSurvey(output.destinations.map(\.request), now: MonotonicClock.now)
     }
 
     private static func watch(_ descriptors: [Int32]) throws(StageError) -> Poller {
@@ -72,7 +77,10 @@ final class SenderDriver {
     var unsent: (count: Int, cause: Errno?) { output.unsent }
 
     /// When the node is due, or a socket is tried again.
-    var nextDeadline: Instant? { earliest(node.nextDeadline, earliest(followDeadline, output.retryDeadline)) }
+    var nextDeadline: Instant? {
+        earliest(
+            earliest(node.nextDeadline, survey?.deadline), earliest(followDeadline, output.retryDeadline))
+    }
 
     /// Runs one turn of the node, with the packets of `input`.
     func process(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
@@ -80,6 +88,7 @@ final class SenderDriver {
             followDeadline = max(context.now, followedAt + SenderDriver.followInterval)
         }
         if let followDeadline, followDeadline <= context.now { follow(context: &context) }
+        if let survey, survey.deadline <= context.now { read(survey, context: &context) }
         if context.isControlReadable, node.awaitsReceivers { read(context: &context) }
         let sentByteCount = context.counters[.bytesOut]
         try node.send(&input, by: output, context: &context)
@@ -94,6 +103,7 @@ final class SenderDriver {
 
     /// Ends the stream; true when done.
     func finish(context: inout StageContext) -> Bool {
+        survey = nil
         if context.isControlReadable { read(context: &context) }
         guard node.finish(by: output, context: &context) else { return false }
         // With RTCP, the failures were counted with the last BYE.
@@ -124,13 +134,23 @@ final class SenderDriver {
         if !isDrained { context.isControlReadable = true }
     }
 
+    @inline(never)
+    private func read(_ survey: GroupSurvey, context: inout StageContext) {
+        var last: SocketAddress?
+        let goesOn = survey.read(context: &context) { sender, index, context in
+            guard exchange(&last, with: sender) != sender, !output.isOwn(sender) else { return }
+            node.noteOtherSender(sender.peerAddress, destination: index, by: output, context: &context)
+        }
+        if !goesOn { self.survey = nil }
+    }
+
     /// Interfaces or addresses of this host have changed.
     @inline(never)
     private func follow(context: inout StageContext) {
         let hasRoutes = output.follow(context: &context)
         for index in groups.indices {
             groups[index].confirm()
-            node.setHost(groups[index].host, channel: groups[index].channel)
+            node.setLink(groups[index].prefixes, channel: groups[index].channel)
         }
         followDeadline = hasRoutes ? nil : context.now + SenderDriver.followInterval
         followedAt = context.now

@@ -53,6 +53,9 @@ struct AnnouncedGroups {
     let island: StreamURL?
     private let interface: String?
 
+    /// The `dscp=` of the source's group, which marks the same packets in the tree too.
+    var dscp: Int? { group?.dscp }
+
     /// Reads and checks the parameters of `tree-send`.
     init(_ arguments: StageArguments) throws(StageError) {
         let source = (

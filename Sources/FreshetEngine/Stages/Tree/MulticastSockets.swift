@@ -11,6 +11,8 @@ final class MulticastSockets {
     var interface: String?
     /// Where no route leads to a group, it is joined on the interface towards this address.
     var coordinator: SocketAddress?
+    /// The differentiated services code point of what a bridge sends.
+    var dscp: Int?
     // Unchecked exclusivity: the sockets belong to one stage on one thread.
     /// Those that receive. RTCP comes first: it names the bridge whose media counts.
     @exclusivity(unchecked) private(set) var listening: [NodeSocket] = []
@@ -42,6 +44,7 @@ final class MulticastSockets {
             if interface == nil { try UDPSocket(address.family).connect(address) }
             let socket = try UDPSocket(address.family)
             try socket.setHopLimit(1)
+            if let dscp { try socket.setDSCP(dscp) }
             let speaking = try ListeningSocket(speaking: socket, interface: interface)
             bridge = (NodeSocket(.multicast(port), speaking, at: address), scope)
             return

@@ -17,6 +17,8 @@ struct TreeOptions {
     var authentication: Authenticator.Configuration?
     /// The interface for the groups beside the tree; `nil`: as the routes say.
     var interface: String?
+    /// The differentiated services code point of all that the member sends by UDP.
+    var dscp: Int?
 
     static let parameters = [
         StageParameter(
@@ -31,6 +33,7 @@ struct TreeOptions {
         StageParameter(
             "address", .text, default: "",
             "ADDRESS:PORT of the UDP socket for parents and children, which they are told; default: any"),
+        StageParameter("dscp", .integer(0...63), default: "", "differentiated services code point"),
         Token.fileParameter,
     ]
 
@@ -54,6 +57,7 @@ struct TreeOptions {
         let text = arguments.text("address")
         if !text.isEmpty { options.address = try address(text, "address", of: arguments.descriptor.name) }
         options.via = coordinator
+        options.dscp = arguments.integer("dscp")
         return options
     }
 

@@ -215,6 +215,7 @@ struct TreeSendStage: Stage, ~Copyable {
         options.member.node.join.sourceToken = host.sourceToken
         options.member.node.join.epoch = first.ssrc
         options.member.node.join.multicast = groups.offer(context: &context)
+        options.dscp = host.url.dscp ?? options.dscp ?? groups.dscp
         // Its own coordinator is on this host: it has nothing to tell.
         if !host.isOwn { options.coordinator = host.address }
         if arguments.text("address").isEmpty, host.isOwn { options.address = host.linkAddress }

@@ -130,12 +130,6 @@ import Testing
         #expect(try countReads() > 40 && !bench.readsControlWithMedia)
     }
 
-    @Test func `without a named interface, neighbours are those of the one that the kernel takes`() throws {
-        // The route to this host is the loopback interface, whatever other interfaces there are.
-        let host = NetworkInterface.host(on: nil, towards: .loopback(.ipv4, port: 5005))
-        #expect(host?.isLoopback == true)
-    }
-
     @Test func `neighbours are those of the address that the host has now`() throws {
         let url = "rtp://\(Self.group):\(freePort())?interface=lo"
         let arguments = try StageArguments(descriptor: UDPReceiveStage.descriptor, texts: [("url", url)])
@@ -146,7 +140,8 @@ import Testing
             driver.node.direct.paths[0].group?.link.isNear(PeerAddress(v4: 0x7F00_0002, port: 5005))
         }
         #expect(isNear() == true)
-        driver.node.setHost(PeerAddress("192.0.2.1:0"), own: [], path: 0)
+        driver.node.setLink(
+            [AddressPrefix(PeerAddress(v4: 0xC000_0201, port: 0), bitCount: 120)], own: [], path: 0)
         #expect(isNear() == false)
         driver.sockets.reportAddresses(to: &driver.node)
         #expect(isNear() == true)
