@@ -41,12 +41,16 @@ package final class Doctor {
 
     private static var interruption: StageError { .failure("interrupted before the check was complete") }
 
-    /// Calls `read` whenever one of `descriptors` is readable, until it returns false, `deadline` passes or a signal comes.
-    func watch(_ descriptors: [Int32], until deadline: Instant, _ read: () -> Bool) throws(SystemCallError) {
+    /// Calls `read` whenever one of `descriptors` is readable or `timer` is due, until it returns false, `deadline` passes
+    /// or a signal comes.
+    func watch(
+        _ descriptors: [Int32], until deadline: Instant, wakingAt timer: () -> Instant? = { nil },
+        _ read: () -> Bool
+    ) throws(SystemCallError) {
         var poller = try Poller()
         for number in descriptors + [signals.number] { try poller.add(number, tag: 0) }
         while !isInterrupted, MonotonicClock.now < deadline {
-            _ = try poller.wait(until: deadline)
+            _ = try poller.wait(until: min(deadline, timer() ?? deadline))
             if signals.next() != nil { isInterrupted = true }
             if !read() { return }
         }

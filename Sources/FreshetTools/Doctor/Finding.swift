@@ -15,7 +15,7 @@ package struct Finding: Equatable, Sendable {
         case noRoute, interfaceDown, cannotListen, wrongInterface, wrongSource, wrongPort, reversePathFilter
         case firewall, silence, noQuerier, ttl, buffer, mtu, twoSenders, signature, loss, unprivileged
         case unknownHost, unreachable, wrongPin, refused, noStream, udpBlocked, nat, damage, timing, bursts,
-            sharedMembership, rtcpBlocked
+            sharedMembership, rtcpBlocked, echo
     }
 
     /// How much it matters.

@@ -1,4 +1,5 @@
 internal import FreshetNet
+internal import FreshetOverlay
 
 /// From a ``RepairCheck`` to a finding about the RTCP port, and to the remedy for loss that can work.
 struct RepairDiagnosis {
@@ -26,7 +27,7 @@ struct RepairDiagnosis {
         // While nothing is lost, the stream arrives whole without retransmissions.
         let blocked = sender.lostCount > 0 ? Finding.problem : Finding.warning
         switch check?.outcome {
-        case .works: return .ok("RTCP arrives at port \(port), and the sender answers NACKs")
+        case .works: return working
         case .reportsDropped:
             return blocked(
                 .rtcpBlocked,
@@ -42,7 +43,8 @@ struct RepairDiagnosis {
             return blocked(
                 .rtcpBlocked,
                 "\(sender.address.host) offers retransmissions, and has answered none of \(count) NACKs to "
-                    + "\(nackPort); a firewall at the sender or on the way probably drops them", senderRemedy)
+                    + "\(nackPort); a firewall at the sender or on the way drops them, or no route leads back",
+                senderRemedy)
         case .notOffered, .noReports, .unknown, nil: return nil
         }
     }
@@ -51,7 +53,7 @@ struct RepairDiagnosis {
     var lossRemedy: String {
         switch check?.outcome {
         case .reportsDropped, .requestsUnanswered:
-            return "let RTCP pass as described above, so that they are retransmitted"
+            return "let RTCP pass as described above, so that they are retransmitted, or send with FEC"
         case .notOffered:
             return
                 "the sender offers no retransmissions; send with FEC, or from Freshet with a --history above 0"
@@ -68,17 +70,34 @@ struct RepairDiagnosis {
         (url.address.isMulticast ? url.address.host + " " : "") + "port \(port)"
     }
 
+    private var isGroup: Bool { url.scheme == .rtp && url.address.isMulticast }
+
     private var nackPort: String {
-        guard !url.sendsNACKsToGroup, let control = check?.senderControl else { return controlPort }
-        return "\(control.host) port \(control.port)"
+        guard let control = check?.senderControl else { return controlPort }
+        return "\(control.host) port \(control.port)" + (isGroup ? " or to \(controlPort)" : "")
     }
 
     private var senderRemedy: String {
-        guard url.sendsNACKsToGroup else {
-            return "at the sender, allow incoming UDP from this host to its RTCP port, which is ephemeral"
-        }
-        return
-            "at the sender, allow incoming UDP to \(controlPort); if the network carries multicast only one way, "
-            + "add source=\(sender.address.host) to the URL's options"
+        "allow UDP from this host to the sender's RTCP port, which is ephemeral"
+            + (isGroup ? ", or to \(controlPort) there" : "")
+            + "; without a return path, send with --fec rlc:20%"
+    }
+
+    private var working: Finding {
+        let path =
+            check?.answered?.isMulticast == true ? " that are sent to the group, though none by unicast" : ""
+        return .ok("RTCP arrives at port \(port), and the sender answers NACKs\(path)")
+    }
+
+    /// That the path carries the media and nothing longer.
+    var tightMTU: Finding? {
+        guard let check, check.answered?.wantsHalves == true else { return nil }
+        let count = PacketSizeAdvice.count(
+            insteadOf: sender.largestByteCount, isIPv4: url.address.family == .ipv4)
+        return .warning(
+            .mtu,
+            "the path's MTU is only just enough for the media, so "
+                + (check.hasFEC ? "its FEC is dropped and " : "") + "retransmissions come in halves",
+            "send with --ts-packets \(count), or raise the MTU")
     }
 }

@@ -28,7 +28,8 @@ final class RepairProbe {
         self.listening = listening
         self.url = url
         self.address = address
-        check = RepairCheck(isRIST: url.scheme == .rist)
+        check = RepairCheck(
+            isRIST: url.scheme == .rist, isGroup: url.scheme == .rtp && url.address.isMulticast)
     }
 
     private static func openMember(of url: StreamURL, interface: String?) throws(SystemCallError)
@@ -46,39 +47,51 @@ final class RepairProbe {
     /// Reads what has come, and sends a NACK if one is due.
     func advance(at now: Instant) {
         if reader.isDrained { _ = reader.receive(listening.socket, limit: 8, pool: pool) }
-        while let packet = reader.next(pool: pool) { check.noteControl(packet.bytes, from: reader.sender) }
+        while let packet = reader.next(pool: pool) {
+            check.noteControl(packet.bytes, from: reader.sender)
+            if confirms(packet.bytes) { check.noteConfirmation() }
+        }
         guard let mediaSSRC = check.ssrc, let sender = check.senderControl,
-            let sequence = check.nextRequest(at: now)
+            let request = check.nextRequest(at: now)
         else { return }
-        let nack = self.nack(for: sequence, of: mediaSSRC)
-        check.sendFailure = send(nack.span.bytes, toSenderAt: sender)
+        let nack = self.nack(request, of: mediaSSRC)
+        check.sendFailure = send(nack.span.bytes, toSenderAt: sender, isMulticast: request.isMulticast)
     }
 
-    private func send(_ nack: RawSpan, toSenderAt sender: SocketAddress) -> Errno? {
+    /// True if `datagram` confirms one of its own NACKs.
+    private func confirms(_ datagram: RawSpan) -> Bool {
+        guard var packets = CompoundPacket(parsing: datagram) else { return false }
+        while let packet = packets.next() {
+            if NackConfirmation(packet)?.requesterSSRC == ssrc { return true }
+        }
+        return false
+    }
+
+    /// Returns the error if no copy of `nack` could be sent.
+    private func send(_ nack: RawSpan, toSenderAt sender: SocketAddress, isMulticast: Bool) -> Errno? {
         if member == nil { return listening.socket.send(nack, to: sender) }
-        // A source does not hear its own host in the group.
-        let isInGroup = url.sendsNACKsToGroup && (try? Route(to: sender))?.isLocal != true
-        return member.peek { $0.socket.send(nack, to: isInGroup ? address : sender) } ?? nil
+        let failure = member.peek { $0.socket.send(nack, to: sender) } ?? nil
+        guard isMulticast else { return failure }
+        let groupFailure = member.peek { $0.socket.send(nack, to: address) } ?? nil
+        return groupFailure == nil ? nil : failure
     }
 
-    private func nack(for sequence: UInt16, of mediaSSRC: UInt32) -> [UInt8] {
+    private func nack(_ request: RepairCheck.Request, of mediaSSRC: UInt32) -> [UInt8] {
         var datagram = [UInt8](repeating: 0, count: CompoundWriter.sufficientByteCount)
-        let entries = [NACKEntry(packetID: sequence, lostMask: 0)]
+        let entries = [NACKEntry(packetID: request.sequence, lostMask: 0)]
+        var mark = ControlPortMark(senderSSRC: ssrc)
+        mark.wantsConfirmation = true
+        mark.wantsHalves = request.wantsHalves
         let count = datagram.withUnsafeMutableBytes {
             var bytes = MutableRawSpan(_unsafeBytes: $0)
             var writer = CompoundWriter(&bytes)
             writer.writeReceiverReport(ssrc: ssrc)
             writer.writeDescription(ssrc: ssrc, name: CanonicalName("doctor"))
             // Without the mark the answer would come on the media port, where it can disturb other players.
-            if member != nil { writer.write(ControlPortMark(senderSSRC: ssrc)) }
+            if member != nil { writer.write(mark) }
             writer.writeRequest(senderSSRC: ssrc, mediaSSRC: mediaSSRC, entries: entries.span)
             return writer.byteCount
         }
         return Array(datagram[..<count])
     }
-}
-
-extension StreamURL {
-    /// True when its receivers send their NACKs to the group, and not to the sender's own address.
-    var sendsNACKsToGroup: Bool { scheme == .rtp && address.isMulticast && source == nil }
 }

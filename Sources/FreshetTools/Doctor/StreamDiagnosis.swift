@@ -1,11 +1,13 @@
 internal import FreshetCore
 internal import FreshetEngine
 internal import FreshetNet
+internal import FreshetOverlay
+internal import FreshetWire
 
 /// From what was seen of a group or a local port to causes and remedies.
 struct StreamDiagnosis {
     /// Fewer packets may be strays.
-    private static let leastPacketCount = 3
+    static let leastPacketCount = 3
     /// The kernel's counters cover all traffic of the host; so many packets stand out.
     private static let leastCounted = 15
     /// A querier asks every 125 s by default (RFC 3376 §8.2).
@@ -29,7 +31,14 @@ struct StreamDiagnosis {
         }
         let streams = seen.senders.filter { sender in !seen.senders.contains(where: sender.repairs) }
             .sorted { $0.packetCount > $1.packetCount }
-        if let main = streams.first { return [listening] + reception(of: main, beside: streams.dropFirst()) }
+        if let main = streams.first(where: { main in
+            !streams.contains { main.repeats($0) && main.follows($0) }
+        })
+            ?? streams.first
+        {
+            let others = streams.filter { $0.address != main.address || $0.ssrc != main.ssrc }
+            return [listening] + reception(of: main, beside: others)
+        }
         return [listening] + (bestFlow.map(misdirection) ?? absence)
     }
 
@@ -64,7 +73,7 @@ struct StreamDiagnosis {
 
     // MARK: The stream arrives
 
-    private func reception(of main: SenderTally, beside others: ArraySlice<SenderTally>) -> [Finding] {
+    private func reception(of main: SenderTally, beside others: [SenderTally]) -> [Finding] {
         let flow = seen.flows.first { $0.source.mapped == main.address.mapped && $0.port == port }
         let ttl = flow?.ttl.map { ", TTL \($0)" } ?? ""
         var found: [Finding] = [
@@ -73,25 +82,12 @@ struct StreamDiagnosis {
                     + "\(main.bitsPerSecond / 1000) kbit/s with a peak of \(main.bursts.peak.highestBitRate / 1000) "
                     + "over 100 ms\(ttl)")
         ]
-        // One that ends before the other begins has restarted.
-        let rivals = others.filter {
-            $0.packetCount >= StreamDiagnosis.leastPacketCount && $0.first < main.last && main.first < $0.last
-        }
-        if let rival = rivals.first {
-            let canChoose = isGroup && !rival.address.isSameHost(as: main.address)
-            found.append(
-                .problem(
-                    .twoSenders,
-                    "\(rivals.count == 1 ? "two" : "\(rivals.count + 1)") senders use this address: "
-                        + ([main] + rivals).map(\.address.description).joined(separator: ", ")
-                        + "; a receiver keeps the first that it hears",
-                    "stop one, or give it another address or port"
-                        + (canChoose ? "; or choose one with source=\(main.address.host)" : "")))
-        }
+        found += SenderDiagnosis(main, beside: others, isGroup: isGroup).findings
         let repair = RepairDiagnosis(seen, of: main)
-        found += [signature, buffer(for: main), fragmentation(of: main, flow), repair.finding].compactMap {
-            $0
-        }
+        found += [
+            signature, buffer(for: main), fragmentation(of: main, flow), repair.finding, repair.tightMTU,
+        ]
+        .compactMap { $0 }
         found += [loss(of: main, remedy: repair.lossRemedy), stop].compactMap { $0 }
         found += health(of: main)
         if let name = seen.chosen, let querier = seen.queriers[name] {
@@ -124,19 +120,21 @@ struct StreamDiagnosis {
                 + (wanted > 4 << 20 ? "; and add buffer_size=\(wanted) to the URL's options" : ""))
     }
 
-    private var headerByteCount: Int { url.address.family == .ipv4 ? 28 : 48 }
+    private var headerByteCount: Int { PacketSizeAdvice.headerByteCount(isIPv4: url.address.family == .ipv4) }
 
     private func fragmentation(of sender: SenderTally, _ flow: StreamObservations.Flow?) -> Finding? {
         let size = sender.largestByteCount + headerByteCount
         guard let mtu = flow?.fragmentByteCount ?? interface(seen.chosen)?.mtu, mtu < size else { return nil }
         return .warning(
             .mtu, "packets of \(size) bytes exceed the path's MTU of about \(mtu) and arrive in fragments",
-            smallerPackets(mtu))
+            smallerPackets(mtu, byteCount: sender.largestByteCount))
     }
 
-    /// RTP's header and RLC's add 42 bytes to the TS packets.
-    private func smallerPackets(_ mtu: Int) -> String {
-        "send with --ts-packets \(max(1, min(7, (mtu - headerByteCount - 42) / 188))), or raise the MTU"
+    /// The remedy for datagrams of `byteCount` bytes. If that is unknown, it names the figures for both kinds of stream.
+    private func smallerPackets(_ mtu: Int, byteCount: Int? = nil) -> String {
+        let isIPv4 = url.address.family == .ipv4
+        return
+            "send with \(PacketSizeAdvice.option(fitting: mtu, insteadOf: byteCount, isIPv4: isIPv4)), or raise the MTU"
     }
 
     private func loss(of sender: SenderTally, remedy: String) -> Finding? {
@@ -263,6 +261,7 @@ struct StreamDiagnosis {
 
     private var absence: [Finding] {
         if let counted = countedDrops { return [counted] }
+        if let missing = missingMedia { return [missing] }
         if let beside = otherPorts { return [beside] }
         let location = isGroup ? "on any interface" : "at this port"
         var found: [Finding] = [
@@ -308,6 +307,30 @@ struct StreamDiagnosis {
             .firewall,
             "\(drops.filteredCount) multicast packets arrived, and this host's firewall probably dropped them",
             openPorts)
+    }
+
+    /// A Freshet sender's reports arrive without its media. A retransmission on the RTCP port shows the cause.
+    private var missingMedia: Finding? {
+        guard let check = seen.repair, let (status, sender) = check.lonelyStatus else { return nil }
+        let text = "the RTCP of \(sender.host) arrives, and its media does not"
+        if check.answered?.wantsHalves == false {
+            return .problem(
+                .firewall, "\(text), though a longer retransmission does: a firewall blocks port \(port)",
+                "allow UDP to port \(port), at this host and on the way")
+        }
+        let payload = Int(status.report.octetCount / max(1, status.report.packetCount))
+        let byteCount =
+            check.answered != nil
+            ? check.answerByteCount : PacketSizeAdvice.fullByteCount(meanPayload: payload)
+        let count = PacketSizeAdvice.count(insteadOf: byteCount, isIPv4: url.address.family == .ipv4)
+        guard check.answered != nil else {
+            return .problem(
+                .mtu, "\(text): the path's MTU is too small, or a firewall blocks port \(port)",
+                "send with --ts-packets \(count); if that does not help, allow UDP to port \(port)")
+        }
+        return .problem(
+            .mtu, "\(text): the path's MTU is too small, and fragments are dropped",
+            "send with --ts-packets \(count), or raise the MTU")
     }
 
     private var otherPorts: Finding? {

@@ -119,6 +119,21 @@ struct SenderTally {
         last - first < .milliseconds(100) ? 0 : byteCount * 8_000 / Int((last - first).count / 1_000_000)
     }
 
-    /// True for the retransmissions of `other`'s stream, which have its SSRC with the lowest bit set.
-    func repairs(_ other: SenderTally) -> Bool { ssrc != other.ssrc && ssrc == other.ssrc.map { $0 | 1 } }
+    /// True for the retransmissions of `other`'s stream, which have its SSRC with the lowest bit set. Another sender with
+    /// as many packets has an odd SSRC of its own, which a relay makes even.
+    func repairs(_ other: SenderTally) -> Bool {
+        ssrc != other.ssrc && ssrc == other.ssrc.map { $0 | 1 }
+            && (address == other.address || packetCount * 2 < other.packetCount)
+    }
+
+    /// True if it sends the same RTP stream as `other`.
+    func repeats(_ other: SenderTally) -> Bool {
+        ssrc != nil && ssrc.map { $0 | 1 } == other.ssrc.map { $0 | 1 }
+    }
+
+    /// True if it sends each packet later than `other`, which has the same stream.
+    func follows(_ other: SenderTally) -> Bool {
+        let lead = Int16(truncatingIfNeeded: other.highest &- highest)
+        return lead == 0 ? last > other.last : lead > 0
+    }
 }

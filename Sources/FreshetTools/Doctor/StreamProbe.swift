@@ -147,7 +147,9 @@ final class StreamProbe {
         if let number = capture.peek({ $0.number }) { descriptors.append(number) }
         if let repair { descriptors.append(repair.number) }
         return try DropCounts.measure(url.address.family) { () throws(SystemCallError) in
-            try doctor.watch(descriptors, until: MonotonicClock.now + duration) {
+            try doctor.watch(
+                descriptors, until: MonotonicClock.now + duration, wakingAt: { repair?.check.deadline }
+            ) {
                 for listener in listeners { read(listener) }
                 _ = capture.peek { $0.read(limit: 256) { note($0, on: names[$1] ?? "interface \($1)") } }
                 repair?.advance(at: MonotonicClock.now)

@@ -1,4 +1,5 @@
 internal import FreshetNet
+internal import FreshetOverlay
 
 /// From what was seen of a relay tree to causes and remedies.
 struct TreeDiagnosis {
@@ -117,17 +118,24 @@ struct TreeDiagnosis {
     }
 
     private var mtu: Finding? {
-        let remedy = "send with --ts-packets"
-        if seen.reflectors.contains(where: \.hasAnswered), !seen.passesFullPackets {
-            return .problem(
-                .mtu, "small datagrams reach \(url.host) and full ones do not: the path's MTU is too small",
-                "\(remedy) 5 or fewer, or let fragments pass")
+        let isIPv4 = (seen.reflectors + seen.source).first?.address.family != .ipv6
+        let header = PacketSizeAdvice.headerByteCount(isIPv4: isIPv4)
+        func remedy(_ mtu: Int) -> String {
+            "send with "
+                + PacketSizeAdvice.option(fitting: mtu, insteadOf: seen.packetByteCount, isIPv4: isIPv4)
         }
-        let header = (seen.reflectors + seen.source).first?.address.family == .ipv6 ? 48 : 28
-        guard seen.mtu < TreeProbe.fullByteCount + header else { return nil }
+        if seen.reflectors.contains(where: \.hasAnswered), seen.passingByteCount < seen.fullByteCount {
+            let passesMedia = seen.passingByteCount >= seen.mediaByteCount
+            return (passesMedia ? Finding.warning : Finding.problem)(
+                .mtu,
+                "small datagrams pass between this host and \(url.host), and the stream's "
+                    + "\(passesMedia ? "FEC does" : "packets do") not: the path's MTU is too small",
+                remedy(seen.passingByteCount + header) + ", or let fragments pass")
+        }
+        guard seen.mtu < seen.fullByteCount + header else { return nil }
         return .warning(
             .mtu, "the MTU of \(seen.mtu) on \(seen.interface) makes full packets travel in fragments",
-            "\(remedy) \(max(1, (seen.mtu - header - 42) / 188)), or raise the MTU")
+            remedy(seen.mtu) + ", or raise the MTU")
     }
 
     private var nat: Finding? {

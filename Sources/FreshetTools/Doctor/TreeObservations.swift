@@ -1,4 +1,5 @@
 internal import FreshetNet
+internal import FreshetOverlay
 
 /// What a ``TreeProbe`` saw of a relay tree.
 struct TreeObservations {
@@ -39,6 +40,15 @@ struct TreeObservations {
     /// The source is behind a NAT, and answers only hosts that the coordinator has announced.
     var isSourceMapped = false
     var reflectors: [Port] = []
-    /// A reflector answered a request as long as the longest media packet.
-    var passesFullPackets = false
+    /// The length of the source's longest packet; `nil` if the coordinator does not say.
+    var packetByteCount: Int?
+    /// The tree has an FEC stripe, whose packets are longer.
+    var hasFEC = false
+    /// The longest request that a reflector has answered. The answer is as long, unless the reflector is too old.
+    var passingByteCount = 0
+
+    /// The length of a media packet, or else of the usual one.
+    var mediaByteCount: Int { packetByteCount ?? 1328 }
+    /// The length of the longest datagram on the tree's links, rounded up to 32 bits.
+    var fullByteCount: Int { (mediaByteCount + (hasFEC ? PacketSizeAdvice.fecByteCount : 0) + 3) / 4 * 4 }
 }

@@ -6,8 +6,6 @@ internal import FreshetWire
 /// Asks a coordinator for its stream's status, and then sends its reflectors and the source the stateless requests that a
 /// viewer would. It takes no slot in the tree.
 struct TreeProbe {
-    /// The longest datagram on a tree's links: an FEC packet for seven TS packets.
-    static let fullByteCount = 1360
     private static let connectTimeout = Nanoseconds.seconds(6)
     private static let requestInterval = Nanoseconds.milliseconds(200)
     private static let pageByteCountLimit = 256 << 20
@@ -88,6 +86,10 @@ struct TreeProbe {
             let main = PeerAddress(text).map({ SocketAddress($0) })
         else { return }
         seen.isSourceDamaged = source["damaged"] == .boolean(true)
+        let size = try? JSONFields(source, of: "the source").integer(
+            "packetBytes", in: 0...65_535, default: 0)
+        seen.packetByteCount = size == 0 ? nil : size
+        seen.hasFEC = page["parity"] == .boolean(true)
         seen.isSourceMapped = source["reach"] != .string("open")
         var addresses = [main]
         if source["atCoordinator"] == .boolean(true) {
@@ -104,15 +106,24 @@ struct TreeProbe {
         }
     }
 
+    /// The lengths of the padded requests: those of the stream, and that of the stream with fewer TS packets.
+    private func probeSizes(_ seen: TreeObservations) -> [Int] {
+        let media = min(seen.mediaByteCount, MTUProbe.byteCountLimit)
+        let smaller = stride(from: media - TSPacket.byteCount, through: 200, by: -TSPacket.byteCount)
+        let sizes = [min(seen.fullByteCount, MTUProbe.byteCountLimit), media] + smaller.map { $0 + 32 }
+        return Set(sizes.map { ($0 + 3) / 4 * 4 }).sorted()
+    }
+
     /// Repeats the requests until all are answered.
     private func ask(
         _ seen: inout TreeObservations, family: SocketAddress.Family, until deadline: Instant
     ) throws(SystemCallError) {
         let socket = try UDPSocket(family)
-        let (nonce, fullNonce) = (SystemRandom.next(), SystemRandom.next())
+        // The nonce of a padded request is this plus its length.
+        let nonce = SystemRandom.next() >> 1
         let inbox = Inbox()
         func isComplete(_ seen: TreeObservations) -> Bool {
-            seen.reflectors.allSatisfy { $0.hasAnswered && seen.passesFullPackets }
+            seen.reflectors.allSatisfy { $0.hasAnswered && seen.passingByteCount >= seen.fullByteCount }
                 && (seen.source.isEmpty || seen.source.contains(where: \.hasAnswered))
         }
         while !isComplete(seen), !doctor.isInterrupted, MonotonicClock.now < deadline {
@@ -121,49 +132,55 @@ struct TreeProbe {
             }
             for (index, port) in seen.reflectors.enumerated() {
                 seen.reflectors[index].sendFailure = send(.locate(nonce: nonce), to: port.address, by: socket)
-                _ = send(.locate(nonce: fullNonce), to: port.address, by: socket, isPadded: true)
+                for size in probeSizes(seen) where size > seen.passingByteCount {
+                    _ = send(
+                        .locate(nonce: nonce + UInt64(size)), to: port.address, by: socket, paddedTo: size)
+                }
             }
             try doctor.watch(
                 [socket.number], until: min(deadline, MonotonicClock.now + TreeProbe.requestInterval)
             ) {
                 !inbox.receive(socket)
             }
-            while let (message, sender) = inbox.next() {
-                if case .cookie(nonce, _) = message,
-                    let index = seen.source.firstIndex(where: { $0.address == sender })
-                {
-                    seen.source[index].hasAnswered = true
-                }
-                guard case .located(let sighting) = message, [nonce, fullNonce].contains(sighting.nonce),
-                    let index = seen.reflectors.firstIndex(where: { $0.address == sender })
-                else { continue }
-                seen.reflectors[index].hasAnswered = true
-                seen.reflectors[index].sighting = SocketAddress(sighting.address)
-                if sighting.nonce == fullNonce { seen.passesFullPackets = true }
-            }
+            while let answer = inbox.next() { note(answer, nonce: nonce, in: &seen) }
         }
     }
 
-    /// Sends `message`; padded, an RTCP APP packet behind it fills the datagram.
+    private func note(_ answer: Inbox.Answer, nonce: UInt64, in seen: inout TreeObservations) {
+        if case .cookie(nonce, _) = answer.message,
+            let index = seen.source.firstIndex(where: { $0.address == answer.sender })
+        {
+            seen.source[index].hasAnswered = true
+        }
+        guard case .located(let sighting) = answer.message,
+            sighting.nonce &- nonce <= UInt64(MTUProbe.byteCountLimit),
+            let index = seen.reflectors.firstIndex(where: { $0.address == answer.sender })
+        else { return }
+        seen.reflectors[index].hasAnswered = true
+        seen.reflectors[index].sighting = SocketAddress(sighting.address)
+        seen.passingByteCount = max(seen.passingByteCount, Int(sighting.nonce - nonce))
+    }
+
+    /// Sends `message`, in a datagram of at least `size` bytes.
     private func send(
         _ message: LinkMessage, to address: SocketAddress, by socket: borrowing UDPSocket,
-        isPadded: Bool = false
+        paddedTo size: Int = 0
     ) -> Errno? {
-        var datagram = [UInt8](repeating: 0, count: TreeProbe.fullByteCount)
+        var datagram = [UInt8](repeating: 0, count: MTUProbe.byteCountLimit)
         let count = datagram.withUnsafeMutableBytes {
             var bytes = MutableRawSpan(_unsafeBytes: $0)
-            return message.write(into: &bytes, ssrc: 0)
+            let count = message.write(into: &bytes, ssrc: 0)
+            return MTUProbe.pad(&bytes, from: count, to: size)
         }
-        let words = (datagram.count - count) / 4 - 1
-        datagram.replaceSubrange(
-            count..<count + 4, with: [0x80, 204, UInt8(words >> 8), UInt8(words & 0xFF)])
-        if !isPadded { datagram.removeLast(datagram.count - count) }
+        datagram.removeLast(datagram.count - count)
         return socket.send(datagram.span.bytes, to: address)
     }
 
     /// The link messages that have come to a socket.
     private final class Inbox {
-        private var messages: [(LinkMessage, SocketAddress)] = []
+        typealias Answer = (message: LinkMessage, sender: SocketAddress)
+
+        private var messages: [Answer] = []
         private var reader = DatagramReader(capacity: 16)
         /// Declared last, so that it goes last: the reader holds its packets.
         private let pool = PacketPool(slotCount: 64)
@@ -183,6 +200,6 @@ struct TreeProbe {
             messages.append((message, sender))
         }
 
-        func next() -> (LinkMessage, SocketAddress)? { messages.popLast() }
+        func next() -> Answer? { messages.popLast() }
     }
 }

@@ -32,7 +32,9 @@ struct RepairScene {
                 check.noteCaptured(report.span.bytes, from: Self.control.with(port: 0))
                 if isDelivered { check.noteControl(report.span.bytes, from: Self.control) }
             }
-            guard let sequence = check.nextRequest(at: .zero + .milliseconds(10 * step)) else { continue }
+            guard let sequence = check.nextRequest(at: .zero + .milliseconds(10 * step))?.sequence else {
+                continue
+            }
             requestCount += 1
             // A neighbour's retransmission does not show that the sender hears NACKs.
             retransmit(sequence, from: SocketAddress("192.0.2.2", port: 4000)!, to: &check)

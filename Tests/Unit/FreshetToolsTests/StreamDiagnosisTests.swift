@@ -27,10 +27,11 @@ import Testing
 
     /// 100 packets, 10 ms apart, whose numbers wrap.
     private func stream(
-        port: UInt16 = 4000, ssrc: UInt32 = 8, from start: Int64 = 0, skipping skipped: Int64? = nil
+        port: UInt16 = 4000, ssrc: UInt32 = 8, from start: Int64 = 0, count: Int64 = 100,
+        skipping skipped: Int64? = nil
     ) -> SenderTally {
         var tally = SenderTally(Self.sender.with(port: port), ssrc: ssrc)
-        for index in Int64(0)..<100 where index != skipped {
+        for index in 0..<count where index != skipped {
             let arrival = Instant.zero + .milliseconds(start + 10 * index)
             tally.note(byteCount: 1328, sequence: 65_500 &+ UInt16(index), at: arrival)
         }
@@ -49,6 +50,13 @@ import Testing
         seen.flows = [flow(on: "eth0"), flow(on: "eth1.7")]
         seen.bufferByteCount = 212_992
         #expect(causes(seen) == [])
+    }
+
+    @Test(arguments: [8, 9] as [UInt32])
+    func `an echo is told from its original, which may have an odd SSRC`(ssrc: UInt32) throws {
+        var seen = try observations()
+        seen.senders = [stream(port: 4002, from: 1), stream(ssrc: ssrc)]
+        #expect(causes(seen) == [.echo] && wrong(seen)[0].text.hasPrefix("10.2.0.1:4002 sends an echo"))
     }
 
     @Test(arguments: [true, false])
@@ -80,7 +88,7 @@ import Testing
         var seen = try observations()
         seen.senders = [stream(), stream(port: 4002, ssrc: 20)]
         #expect(causes(seen) == [.twoSenders])
-        for other in [stream(port: 4002, ssrc: 20, from: 1000), stream(port: 4002, ssrc: 9)] {
+        for other in [stream(port: 4002, ssrc: 20, from: 1000), stream(port: 4002, ssrc: 9, count: 20)] {
             seen.senders = [stream(), other]
             #expect(causes(seen) == [])
         }

@@ -15,7 +15,7 @@ import Testing
         seen.control = .open
         seen.source = [port(7400)]
         seen.reflectors = [port(7401), port(7402)]
-        seen.passesFullPackets = true
+        seen.passingByteCount = 1328
         change(&seen)
         return TreeDiagnosis(seen).findings.compactMap { found in
             found.cause.map { "\(found.severity) \($0)" }
@@ -45,7 +45,9 @@ import Testing
     }
 
     @Test func `the MTU and a symmetric NAT are named`() {
-        #expect(causes { $0.passesFullPackets = false } == ["problem mtu"])
+        #expect(causes { $0.passingByteCount = 1172 } == ["problem mtu"])
+        #expect(causes { ($0.passingByteCount, $0.packetByteCount) = (1140, 1140) } == [])
+        #expect(causes { $0.hasFEC = true } == ["warning mtu"])
         #expect(causes { $0.mtu = 1280 } == ["warning mtu"])
         #expect(
             causes { $0.reflectors[1].sighting = SocketAddress("198.51.100.1", port: 4001) } == [
