@@ -79,6 +79,11 @@ struct HostBlueprint {
             PeerNumber.make(node: host, path: path), on: stations[Int(host)].segments[path], channel)
     }
 
+    /// The prefix of the segment that `host` is on.
+    func link(of host: Int32, path: Int) -> AddressPrefix {
+        AddressPrefix(address(of: host, path: path, .control), bitCount: 64)
+    }
+
     func leastRoundTrip(of station: Int32) -> Nanoseconds { leastRoundTrips[Int(station)] }
 
     /// Bytes of a media packet that are really carried.

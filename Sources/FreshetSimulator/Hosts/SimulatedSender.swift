@@ -43,7 +43,7 @@ final class SimulatedSender {
         node = SenderNode(configuration, random: &random)
         output = Output(outbox, paths: paths)
         for path in paths {
-            node.setHost(blueprint.address(of: blueprint.source, path: path, .control), channel: path)
+            node.setLink([blueprint.link(of: blueprint.source, path: path)], channel: path)
         }
     }
 

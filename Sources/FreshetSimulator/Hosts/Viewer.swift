@@ -42,7 +42,7 @@ struct Viewer: ~Copyable {
             backlog: (configuration.tree?.repair.historyDuration ?? .zero) * 2)
         node = StreamNode(configuration, output: output, context: &hostContext.stage)
         for (index, path) in paths.enumerated() {
-            node.setHost(blueprint.address(of: host, path: path, .control), own: [], path: index)
+            node.setLink([blueprint.link(of: host, path: path)], own: [], path: index)
         }
     }
 

@@ -317,7 +317,8 @@ struct SweepPlan {
 }
 
 extension PRNG {
-    fileprivate mutating func duration(upTo limit: Nanoseconds) -> Nanoseconds {
+    /// A time from zero to `limit`, in whole microseconds.
+    mutating func duration(upTo limit: Nanoseconds) -> Nanoseconds {
         .microseconds(Int64(below(UInt64(max(1, limit.count / 1000)))))
     }
 }

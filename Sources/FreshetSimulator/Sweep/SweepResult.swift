@@ -13,13 +13,14 @@ package struct SweepResult: Sendable {
     /// The features and faults that were drawn, and what each process said.
     package let story: [String]
 
-    /// Runs `scenario` to its end, or to the first invariant that breaks.
+    /// Runs the tree of `scenario` to its end, or to the first invariant that breaks, and then a group behind routers.
     package init(running scenario: SweepScenario, seed: UInt64) {
         var random = PRNG(seed: seed).split(by: 6)
         let sweep = SweepState(SweepPlan(scenario, random: &random))
         var world = World<SweepHost>(sweep.plan.network(named: scenario.name), seed: seed, sweep: sweep)
         world.run()
         let checker = sweep.checker
+        let routed = RoutedRun(random: PRNG(seed: seed).split(by: 7))
         func count(_ words: String) -> Int {
             checker.records.reduce(0) { $0 + $1.notices.count { $0.contains(words) } }
         }
@@ -33,14 +34,18 @@ package struct SweepResult: Sendable {
             ("switches", "changes of rendition", count("changing from")),
             ("toCache", "changes to a cache", count("following a peer's cache")),
             ("toTree", "returns to the tree", count("the tree delivers again")),
+            ("routedDropped", "packets dropped behind routers", routed.droppedCount),
+            ("routedLost", "  of these, counted as lost", routed.lostCount),
         ]
-        (duration, violation, digest) = (
-            world.now - .zero, world.hostContext.checkers.violation, world.digest
-        )
+        duration = world.now - .zero
+        violation = world.hostContext.checkers.violation ?? routed.violation
+        var digest = world.digest
+        digest.mix(routed.digest.value)
+        self.digest = digest
         report = RunReport(
             scenario: scenario.name, seed: seed, figures: figures.map { ($0.name, $0.words, "\($0.count)") },
             wordWidth: 38,
             duration: duration, digest: digest, violation: violation)
-        story = sweep.plan.lines + checker.log
+        story = sweep.plan.lines + checker.log + routed.story
     }
 }

@@ -48,7 +48,7 @@ struct SimulationTests {
     @Test("The digest of a seed is the same on every machine and in every build")
     func recordedDigest() throws {
         let result = Simulation.run(try unicast("repair: { mode: \"naive\" },"), seed: 7)
-        #expect(result.digest.description == "2c1fb35706bfbf84")
+        #expect(result.digest.description == "c4be8c550ef2aa4f")
     }
 
     @Test("Twenty seeds of a lossy link hold every invariant")

@@ -35,6 +35,18 @@ struct SweepResultTests {
         #expect(words.isSuperset(of: SweepSite.Kind.allCases.map(\.rawValue)))
     }
 
+    @Test func `those seeds have every fault of a routed network`() {
+        let words = Set(
+            (1...100).flatMap { seed in
+                var random = PRNG(seed: UInt64(seed)).split(by: 7).split(by: 0)
+                return RoutedPlan(random: &random).lines.flatMap {
+                    $0.split { " ;".contains($0) }.map(String.init)
+                }
+            })
+        let features = ["ipv4", "ssm", "file", "fec", "slow-start", "path-change", "mtu"]
+        #expect(words.isSuperset(of: features + RoutedPlan.ReturnPath.allCases.map(\.rawValue)))
+    }
+
     @Test("Output out of order is found, and a viewer that was there from the start must count both ends")
     func record() {
         let options = SweepPlan.Viewer(
