@@ -12,7 +12,6 @@ struct GroupReporter {
     private var clock = ReportClock()
     private var hasVolunteered = false
     private var offerDeadline: Instant?
-    private var groupHasRequester = false
     private var adviceTimestamp: UInt32 = 0
 
     var deadline: Instant? { earliest(clock.due, offerDeadline) }
@@ -26,7 +25,6 @@ struct GroupReporter {
     /// The first advice starts the reports.
     mutating func note(_ advice: GroupAdvice, random: inout PRNG, now: Instant) {
         (adviceTimestamp, adviceArrival) = (advice.stamp, now)
-        groupHasRequester = advice.flags.contains(.hasGroupRequester)
         let interval = Nanoseconds.milliseconds(Int64(advice.reportInterval))
         clock.set(max(interval, GroupCensus.shortestInterval), now: now, random: &random)
     }
@@ -46,7 +44,7 @@ struct GroupReporter {
         let pending = offerDeadline.take()
         let isAlone = session.path.isUnicast && !session.repairer.hasRepairer
         guard session.repairer.isElected || isAlone, session.feedback == .multicast, !hasVolunteered,
-            !groupHasRequester
+            !session.hasGroupRequester
         else { return false }
         let due = pending ?? now + Self.offerDelay(isAlone: isAlone, random: &session.random)
         if due > now { offerDeadline = due }

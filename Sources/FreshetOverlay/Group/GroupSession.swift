@@ -26,6 +26,8 @@ struct GroupSession: ~Copyable {
     var mediaSSRC: UInt32
     /// No gap is given up before this, while the beginning of the stream takes the source's budget.
     var graceEnd = Instant(nanoseconds: .min)
+    /// The source has named a designated requester, and has measured its RTT.
+    private(set) var hasGroupRequester = false
     var path = FeedbackPath()
     var form = RetransmissionForm()
     private var demand = LocalRepairDemand()
@@ -99,6 +101,7 @@ struct GroupSession: ~Copyable {
     mutating func note(_ advice: GroupAdvice) {
         let trip = Nanoseconds.microseconds(Int64(advice.groupRoundTrip))
         if trip > .zero { roundTrip = min(max(trip, .microseconds(200)), configuration.roundTripLimit) }
+        hasGroupRequester = advice.flags.contains(.hasGroupRequester)
         if advice.groupSize > 0 { size.set(UInt64(advice.groupSize)) }
         if configuration.feedback == .multicast {
             feedback = advice.flags.contains(.isSourceSpecific) ? .unicast : .multicast

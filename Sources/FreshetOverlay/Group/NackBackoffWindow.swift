@@ -3,6 +3,9 @@ import FreshetCore
 /// Sizes the window of the random back-off before a NACK (RFC 5401 §3.2.2), and adapts it to how many members NACK.
 struct NackBackoffWindow {
     private static var halvingLimit: UInt8 { 6 }
+    /// In a smaller group, hardly a back-off ends before the designated requester's NACK is confirmed.
+    static var largeSize: UInt64 { 500 }
+    private static var unknownSize: UInt64 { 10_000 }
 
     private var lanStretch = WindowStretch()
     /// Losses that nobody NACKed, less rounds in which somebody did. Each halves the group's window.
@@ -36,7 +39,20 @@ struct NackBackoffWindow {
         let least = measured.count * min(base, round == 0 && !wasNacked ? 3 : 1)
         var window = max(trip.count * min(factor, useful), least)
         if scope == .group { window >>= Int64(halvings) }
-        return NackBackoff.draw(window: Nanoseconds(window), groupSize: size, random: &session.random)
+        var offset = Nanoseconds.zero
+        if scope == .group, round == 0, session.path.isUnicast, session.feedback == .multicast {
+            // Only the source's confirmation suppresses these NACKs, a whole RTT after the first one.
+            if session.hasGroupRequester {
+                let spare = slack - reserve - Nanoseconds(window)
+                if size >= Self.largeSize { offset = max(.zero, min(measured, spare)) }
+            } else if session.path.isUntested {
+                // The RTT and the size are guesses until the source has heard a volunteer.
+                window = max(window, session.latency.count * 3 / 8)
+                size = max(size, Self.unknownSize)
+            }
+        }
+        return offset
+            + NackBackoff.draw(window: Nanoseconds(window), groupSize: size, random: &session.random)
     }
 
     /// A NACK round has ended.

@@ -38,7 +38,9 @@ import Testing
     func volunteering(hasRequester: Bool) {
         var session = GroupSession.sample(isRepairer: true)
         var reporter = GroupReporter()
-        reporter.note(.sample(hasRequester ? .hasGroupRequester : []), random: &session.random, now: .zero)
+        let advice = GroupAdvice.sample(hasRequester ? .hasGroupRequester : [])
+        session.note(advice)
+        reporter.note(advice, random: &session.random, now: .zero)
         let flags = [0, 400, 400, 800].compactMap { (time: Int64) in
             GroupMessages { reporter.write(into: &$0, in: &session, now: .zero + .milliseconds(time)) }?
                 .report?.flags

@@ -22,6 +22,17 @@ import Testing
         #expect(size(of: NackBackoffWindow(), slack: .milliseconds(200)) == 3)
     }
 
+    @Test("In a large routed group, no back-off ends before the designated requester's NACK is confirmed")
+    func offset() {
+        var session = GroupSession.sample()
+        session.path.noteSource(isLocal: false, confirms: true)
+        session.note(.sample(.hasGroupRequester, roundTrip: 100_000))
+        let waits = (0..<20_000).map { _ in
+            NackBackoffWindow().draw(.group, round: 0, wasNacked: false, slack: .seconds(9), in: &session)
+        }
+        #expect(waits.allSatisfy { (.milliseconds(100) ... .milliseconds(700)).contains($0) })
+    }
+
     @Test("A loss that nobody NACKed halves the window, and a NACK restores it")
     func halving() {
         var session = GroupSession.sample()
