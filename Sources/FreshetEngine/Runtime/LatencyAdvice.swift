@@ -53,9 +53,9 @@ package struct LatencyAdvice {
         let latency = counters[.repairMilliseconds]
         let arrived = growth(.received) - growth(.duplicates) - growth(.late)
         let roundTrip = counters[.roundTripNanoseconds] / 1_000_000
+        let isAnswered = growth(.requestsOut) > 0 && counters[.recovered] + counters[.late] > 0
         // More latency helps neither without retransmission, nor in an outage, nor at a full buffer of this host.
-        guard latency > 0, roundTrip > 0 || growth(.requestsOut) > 0, growth(.lost) < arrived,
-            growth(.kernelDrops) == 0
+        guard latency > 0, roundTrip > 0 || isAnswered, growth(.lost) < arrived, growth(.kernelDrops) == 0
         else { return nil }
         let elapsed = Int((now - period.start).count / 1_000_000)
         let catchUp = period.largestLoss * LatencyAdvice.spareDivisor * elapsed / (arrived + growth(.lost))

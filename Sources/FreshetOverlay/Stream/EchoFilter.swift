@@ -26,6 +26,9 @@ struct EchoFilter {
     /// True if an echo has come lately.
     func isActive(at now: Instant) -> Bool { lastEcho.map { now - $0 < Self.delayLimit } ?? false }
 
+    /// True if `sender` has sent an echo. It may also bring a packet that the source's path has lost.
+    func hasEchoed(_ sender: PeerAddress) -> Bool { senders.contains { $0.address == sender && $0.isNamed } }
+
     /// Judges a packet of `sender`, which `selector` has not chosen.
     mutating func judge(
         _ header: RTPHeader, from sender: PeerAddress, at arrival: Instant, _ selector: SourceSelector,

@@ -3,7 +3,8 @@ internal import FreshetWire
 
 /// Joins the two halves of a retransmission. It keeps the last few single halves, so that those of two rounds pair up too.
 struct RetransmissionAssembler: ~Copyable {
-    private struct Single: ~Copyable {
+    /// A half that awaits the other. If this type is private, Swift 6.3 crashes in a build that is not whole-module.
+    struct Single: ~Copyable {
         let half: RetransmissionHalf
         let datagram: Packet
     }

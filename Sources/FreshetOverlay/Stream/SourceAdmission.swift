@@ -147,7 +147,9 @@ struct SourceAdmission: ~Copyable {
         }
         context.counters.add(.foreign)
         if failover.keepsStandby, !failover.isStandby(candidate, now: arrival) { return false }
-        guard paths[id.path].selector.isNews(id.sender, arrival) else { return false }
+        guard !echoes.hasEchoed(id.sender), paths[id.path].selector.isNews(id.sender, arrival) else {
+            return false
+        }
         let name = output.describe(id.sender)
         context.report(
             failover.keepsStandby

@@ -70,7 +70,7 @@ struct RepairCheck {
     private var confirmation: (count: Int, wasMulticast: Bool)?
     private var requestDeadline = Instant.zero
 
-    /// A check of a stream that `isGroup` if it is an `rtp://` group.
+    /// A check of a stream that `isGroup` if its sender may hear NACKs in the group.
     init(isRIST: Bool, isGroup: Bool = false) {
         self.isRIST = isRIST
         self.isGroup = isGroup

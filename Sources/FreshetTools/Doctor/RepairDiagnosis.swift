@@ -70,16 +70,15 @@ struct RepairDiagnosis {
         (url.address.isMulticast ? url.address.host + " " : "") + "port \(port)"
     }
 
-    private var isGroup: Bool { url.scheme == .rtp && url.address.isMulticast }
-
     private var nackPort: String {
         guard let control = check?.senderControl else { return controlPort }
-        return "\(control.host) port \(control.port)" + (isGroup ? " or to \(controlPort)" : "")
+        return "\(control.host) port \(control.port)"
+            + (url.takesMulticastNacks ? " or to \(controlPort)" : "")
     }
 
     private var senderRemedy: String {
         "allow UDP from this host to the sender's RTCP port, which is ephemeral"
-            + (isGroup ? ", or to \(controlPort) there" : "")
+            + (url.takesMulticastNacks ? ", or to \(controlPort) there" : "")
             + "; without a return path, send with --fec rlc:20%"
     }
 

@@ -29,7 +29,7 @@ final class RepairProbe {
         self.url = url
         self.address = address
         check = RepairCheck(
-            isRIST: url.scheme == .rist, isGroup: url.scheme == .rtp && url.address.isMulticast)
+            isRIST: url.scheme == .rist, isGroup: url.takesMulticastNacks)
     }
 
     private static func openMember(of url: StreamURL, interface: String?) throws(SystemCallError)
@@ -94,4 +94,9 @@ final class RepairProbe {
         }
         return Array(datagram[..<count])
     }
+}
+
+extension StreamURL {
+    /// True for an any-source `rtp://` group. Routers forward a source-specific one only from its source.
+    var takesMulticastNacks: Bool { scheme == .rtp && address.isMulticast && !address.isSourceSpecific }
 }

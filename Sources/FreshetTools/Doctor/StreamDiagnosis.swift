@@ -39,6 +39,8 @@ struct StreamDiagnosis {
             let others = streams.filter { $0.address != main.address || $0.ssrc != main.ssrc }
             return [listening] + reception(of: main, beside: others)
         }
+        // Without its source, such a group is silent whatever the network does.
+        if listening.cause == .wrongSource, bestFlow == nil { return [listening] }
         return [listening] + (bestFlow.map(misdirection) ?? absence)
     }
 
@@ -239,6 +241,13 @@ struct StreamDiagnosis {
                 .mtu,
                 "\(arriving) in fragments (MTU about \(size)), which are lost or which a firewall drops",
                 smallerPackets(size))
+        }
+        if let check = seen.repair, check.answered?.wantsHalves == true {
+            let count = PacketSizeAdvice.count(
+                insteadOf: check.answerByteCount, isIPv4: url.address.family == .ipv4)
+            return .problem(
+                .mtu, "\(arriving), and this host's firewall drops the long ones, as a small MTU would",
+                "send with --ts-packets \(count), or remove that rule")
         }
         return .problem(.firewall, "\(arriving), and this host's firewall drops them", openPorts)
     }

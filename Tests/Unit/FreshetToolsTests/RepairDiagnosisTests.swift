@@ -24,7 +24,7 @@ import Testing
         (true, "rtp://239.1.1.1:5004", "port 5005, and this host's firewall"),
         (true, "rtp://0.0.0.0:6000", "port 6001, and this host's firewall"),
         (false, "rtp://239.1.1.1:5004", "239.1.1.1 port 5005; a firewall at the sender"),
-        (false, "rtp://232.1.1.1:5004?source=192.0.2.1", "192.0.2.1 port 4321 or to 232.1.1.1 port 5005"),
+        (false, "rtp://232.1.1.1:5004?source=192.0.2.1", "192.0.2.1 port 4321; a firewall at the sender"),
         (false, "rtp://0.0.0.0:6000", "192.0.2.1 port 4321; a firewall at the sender"),
     ])
     func `a blocked port is named in place of latency`(isHere: Bool, url: String, words: String)

@@ -186,6 +186,10 @@ import Testing
         #expect(wrong(seen).first { $0.cause == .ttl }?.severity == .problem)
     }
 
+    @Test func `a source-specific group without its source has no other cause`() throws {
+        #expect(causes(try observations("rtp://232.1.1.1:5004")) == [.wrongSource])
+    }
+
     @Test func `media on the next port is a wrong port, and RTCP alone is media lost on the way`() throws {
         var seen = try observations()
         seen.flows = [flow(on: "eth0", port: 5005)]

@@ -21,6 +21,18 @@ import Testing
         #expect(echoNotices(bench) == 1)
     }
 
+    @Test func `an echo of a packet that was lost here is no second source`() throws {
+        let bench = DirectBench()
+        let source = bench.add(ssrc: 2)
+        try bench.run(20)
+        bench.add(ssrc: 2).skip(18)
+        try bench.run(20)
+        source.skip(1)
+        try bench.run(20)
+        #expect(echoNotices(bench) == 1)
+        #expect(!bench.events.contains { if case .secondSource = $0 { true } else { false } })
+    }
+
     @Test func `a redundant sender of the same stream takes over without a gap`() throws {
         let bench = DirectBench()
         let source = bench.add(ssrc: 2)
