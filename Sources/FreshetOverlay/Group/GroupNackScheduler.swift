@@ -259,10 +259,10 @@ struct GroupNackScheduler: ~Copyable {
         slack: Nanoseconds, in session: inout GroupSession
     ) -> Nanoseconds {
         if maySkip, role.skipsBackoff(scope, in: &session) { return .zero }
-        // A path that has never been answered needs time for the fallback. In a large group, few members are ever answered.
-        let isTried =
-            scope == .group && session.path.isUntested && session.size.value < NackBackoffWindow.largeSize
-        let slack = isTried ? min(slack, session.latency / 2) : slack
+        // Across routers, a retry or the fallback needs time. In a large group, other members' NACKs take their place.
+        let isSmall = session.size.value < NackBackoffWindow.largeSize
+        let slack =
+            scope == .group && session.path.isUnicast && isSmall ? min(slack, session.latency / 2) : slack
         let wait = window.draw(scope, round: round, wasNacked: wasNacked, slack: slack, in: &session)
         // Where losses are shared, the local repairer's loss notice gets time to arrive.
         let awaitsNotice = scope == .segment && round == 0 && role.areLossesShared

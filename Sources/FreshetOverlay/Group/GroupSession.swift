@@ -58,8 +58,8 @@ struct GroupSession: ~Copyable {
     /// How long to wait for the retransmission after anyone's NACK.
     func responseTimeout(_ scope: RepairScope) -> Nanoseconds {
         switch scope {
-        // Time for the local repairer, and for another member if it is silent.
-        case .segment: lanResponse.timeout * 2
+        // Time for the local repairer, and for another member if it is silent. Some must be left for the source.
+        case .segment: min(lanResponse.timeout * 2, max(latency / 4, lanResponse.smoothed * 5 / 4))
         case .group: max(roundTrip / 4, min(groupResponse.timeout, roundTrip + roundTrip / 4))
         }
     }

@@ -5,6 +5,8 @@ struct NackBackoffWindow {
     private static var halvingLimit: UInt8 { 6 }
     /// In a smaller group, hardly a back-off ends before the designated requester's NACK is confirmed.
     static var largeSize: UInt64 { 500 }
+    /// In a routed group of up to this size, it does no harm if all members NACK.
+    private static var smallSize: UInt64 { 16 }
     private static var unknownSize: UInt64 { 10_000 }
 
     private var lanStretch = WindowStretch()
@@ -36,7 +38,8 @@ struct NackBackoffWindow {
         if scope == .segment { factor = factor &* lanStretch.factor }
         let useful = trip.count > 0 ? (slack - reserve).count / trip.count : factor
         // Below three RTTs, too many members would NACK before they hear each other. After a NACK, few lack the packet.
-        let least = measured.count * min(base, round == 0 && !wasNacked ? 3 : 1)
+        let isSmall = scope == .group && session.path.isUnicast && session.size.value <= Self.smallSize
+        let least = measured.count * min(base, round == 0 && !wasNacked && !isSmall ? 3 : 1)
         var window = max(trip.count * min(factor, useful), least)
         if scope == .group { window >>= Int64(halvings) }
         var offset = Nanoseconds.zero
@@ -59,7 +62,10 @@ struct NackBackoffWindow {
     mutating func noteRound(of gap: GroupGap, in session: inout GroupSession) {
         guard gap.scope == .group, gap.nackCount > 0 || gap.heard > 0 else { return }
         if halvings > 0 { halvings &-= 1 }
-        session.size.note(requests: Int(gap.nackCount) &+ Int(gap.heard))
+        // One member's retries are no sign of a larger group.
+        let requestCount = Int(gap.nackCount) &+ Int(gap.heard)
+        let retryCount = max(0, Int(gap.rounds) &- 1)
+        session.size.note(requests: max(1, requestCount &- retryCount))
     }
 
     /// No more NACKs will be counted for a closed gap.

@@ -33,16 +33,15 @@ final class RoutedViewer {
         func rejoin(path: Int) {}
     }
 
-    /// A viewer that joins a running stream can send NACKs only after the source's next report.
-    private static let settlingTime = Nanoseconds.milliseconds(1100)
-
-    private let settledAt: Instant
+    /// A viewer that joins a running stream can send NACKs only after the source's next report. At this time, the gaps
+    /// from before that report have been given up.
+    private var settledAt: Instant?
     /// The positions in the stream of the first and the last packet that it has put out, and their number.
     private(set) var output: (first: Int64, last: Int64, count: Int64)?
     /// What was wrong with a packet that it has put out.
     private(set) var fault: (invariant: Invariant, detail: String)?
     private(set) var notices: [(text: String, at: Instant)] = []
-    /// Its `lost` when it had run for ``settlingTime``.
+    /// Its `lost` at ``settledAt``.
     private(set) var earlyLostCount: Int64 = 0
     private(set) var isDone = false
     private let plan: RoutedPlan
@@ -69,7 +68,7 @@ final class RoutedViewer {
         configuration.detectsFormat = true
         configuration.probation = 16
         self.plan = plan
-        settledAt = network.now + Self.settlingTime
+        if network.now < RoutedPlan.sourceStartsAt { settledAt = network.now }
         node = StreamNode(configuration, output: Output(network, host: host), context: &context)
         node.setLink([plan.prefix(of: host)], own: [], path: 0)
         reorder = ReorderStage(latency: plan.latency)
@@ -91,6 +90,7 @@ final class RoutedViewer {
         packet.info.arrival = now
         let offset = datagram.destination.port - plan.group.port
         let port: NodePort = offset == 0 ? .media(0) : offset == 1 ? .control(0) : .fec(0)
+        if settledAt == nil, offset == 1, SourceStatus(packet.bytes) != nil { settledAt = now + plan.latency }
         node.receive(packet, on: port, from: datagram.sender, context: &context)
     }
 
@@ -103,7 +103,7 @@ final class RoutedViewer {
             isDone = node.hasEnded
             try play()
         } catch { fault = (.ending, error.message) }
-        if now < settledAt { earlyLostCount = lostCount }
+        if now <= settledAt ?? now { earlyLostCount = lostCount }
         while let event = context.events.popFirst() {
             if case .notice(let text) = event { notices.append((text, now)) }
         }

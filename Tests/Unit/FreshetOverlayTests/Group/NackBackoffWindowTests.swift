@@ -33,6 +33,18 @@ import Testing
         #expect(waits.allSatisfy { (.milliseconds(100) ... .milliseconds(700)).contains($0) })
     }
 
+    @Test(arguments: [(1, true), (12, false)] as [(UInt8, Bool)])
+    func `many NACKs show a larger group only if they are no retries`(rounds: UInt8, grows: Bool) {
+        var session = GroupSession.sample()
+        var window = NackBackoffWindow()
+        var gap = GroupGap.sample(.group)
+        gap.heard = 12
+        gap.rounds = rounds
+        let size = session.size.value
+        window.noteRound(of: gap, in: &session)
+        #expect((session.size.value > size) == grows)
+    }
+
     @Test("A loss that nobody NACKed halves the window, and a NACK restores it")
     func halving() {
         var session = GroupSession.sample()
