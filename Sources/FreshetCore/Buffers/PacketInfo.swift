@@ -27,7 +27,7 @@ public struct PacketInfo: Sendable {
     public var latencyMilliseconds: UInt16
     /// A `health` stage has found data missing or altered at this packet.
     @usableFromInline package var isDamaged: Bool
-    /// The bits of ``isRemuxed`` and ``awaitsBeginning``.
+    /// The bits of ``isRemuxed``, ``awaitsBeginning`` and ``hasSettledEpoch``.
     @usableFromInline var marks: UInt8
     /// How often the source's sequence numbers had wrapped where `extendedSequence` began; `.min` while unknown.
     @usableFromInline package var sourceWraps: Int32
@@ -42,6 +42,12 @@ public struct PacketInfo: Sendable {
     package var awaitsBeginning: Bool {
         get { marks & 2 != 0 }
         set { marks = newValue ? marks | 2 : marks & ~2 }
+    }
+
+    /// Each restart of its source gets a new epoch, so a reorder buffer is not to infer one from old numbers.
+    package var hasSettledEpoch: Bool {
+        get { marks & 4 != 0 }
+        set { marks = newValue ? marks | 4 : marks & ~4 }
     }
 
     /// The packet's 64-bit number as its source counts it, which is the same at every receiver and on every path. It is

@@ -111,6 +111,7 @@ struct DeliveryLedger {
             (current.highest, current.lastAt) = (number, context.now)
         }
         packet.info.epoch = current.index
+        packet.info.hasSettledEpoch = true
         return true
     }
 
@@ -118,7 +119,7 @@ struct DeliveryLedger {
     private mutating func admitOther(_ info: PacketInfo, context: inout StageContext) -> Bool {
         let (number, now) = (info.extendedSequence, context.now)
         guard info.ssrc == current.state.epoch else { return open(info, context: &context) }
-        // After a silence the reorder buffer would take a parent's history for a restart of the source.
+        // After such a silence, all gaps have been given up.
         if now - current.lastAt > latency + DeliveryLedger.stopSilence { return false }
         if number > current.secondHighest, number < current.highest {
             current.secondHighest = number

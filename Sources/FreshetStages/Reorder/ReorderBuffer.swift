@@ -225,7 +225,7 @@ public struct ReorderBuffer: ~Copyable {
         _ position: Int64, _ info: PacketInfo, _ input: inout PacketBatch, _ mark: Int64,
         _ counters: inout Counters
     ) -> Admission {
-        if restarts.seenBehind(position, at: info.arrival) {
+        if !info.hasSettledEpoch, restarts.seenBehind(position, at: info.arrival) {
             counters.add(.discontinuities)
             return open(info, &input, mark, &counters)
         }

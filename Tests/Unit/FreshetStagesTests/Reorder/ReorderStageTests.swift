@@ -29,6 +29,21 @@ import Testing
         #expect(bench.seen.allSatisfy { $0.instant == milliseconds(160) })
     }
 
+    @Test(arguments: [true, false])
+    func `old numbers after a silence are a restart, unless the epoch is settled`(isSettled: Bool) throws {
+        let bench = try StageBench(ReorderStage(latency: .milliseconds(50)))
+        let arrivals: [(Int64, Int64)] = [(500, 0), (501, 100)] + (100..<150).map { ($0, 3000 + $0) }
+        for (sequence, time) in arrivals {
+            try bench.give(at: milliseconds(time)) { packet in
+                packet.info.flags = .hasSequence
+                packet.info.extendedSequence = sequence
+                packet.info.hasSettledEpoch = isSettled
+            }
+        }
+        try bench.finish()
+        #expect(bench.seen.last?.sequence == (isSettled ? 501 : 149))
+    }
+
     @Test func packetsInOrderPassAfterTheStart() throws {
         let bench = try StageBench(ReorderStage(latency: .milliseconds(50)))
         for index in 0..<100 { try bench.give(Int64(index), at: milliseconds(Int64(index))) }
