@@ -48,14 +48,17 @@ package protocol FeedLink: AnyObject {
 package struct CacheState: Sendable {
     /// The epoch that still arrives. One that another replaces has not ended, but was interrupted.
     package var live: UInt32? {
-        didSet { if let oldValue, live != nil, live != oldValue { interrupted = oldValue } }
+        didSet { if let oldValue, live != nil, live != oldValue { noteInterruption(of: oldValue) } }
     }
-    /// An epoch that the member has stopped receiving before its end.
-    package var interrupted: UInt32?
+    /// The last few epochs that the member has stopped receiving before their end.
+    package private(set) var interrupted: [UInt32] = []
     /// How far the member's own reader is.
     package var reader: (epoch: UInt32, number: Int64)?
     /// The key period of new admission tokens.
     package var keyPeriod: UInt32 = 0
+
+    /// The member has stopped receiving `epoch` before its end.
+    mutating func noteInterruption(of epoch: UInt32) { interrupted = interrupted.suffix(15) + [epoch] }
 
     /// Nothing arrives.
     package init() {}

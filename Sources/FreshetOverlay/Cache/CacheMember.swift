@@ -113,7 +113,7 @@ package final class CacheMember {
     package func finish(context: inout StageContext) -> Bool {
         let now = context.now
         // The source's own end is the stream's.
-        if let live = state.live, !configuration.isSource { state.interrupted = live }
+        if let live = state.live, !configuration.isSource { state.noteInterruption(of: live) }
         (state.live, state.reader) = (nil, nil)
         serve(context: &context)
         var end = end ?? (now, now, false)

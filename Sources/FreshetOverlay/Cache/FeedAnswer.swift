@@ -37,7 +37,7 @@ package struct FeedAnswer {
         if !message.isEmpty { return message }
         let held = store.held(of: epoch).ranges
         var done = FeedDone(last: held.last.map { $0.upperBound - 1 }, isLive: state.live == epoch)
-        done.isInterrupted = state.interrupted == epoch
+        done.isInterrupted = state.interrupted.contains(epoch)
         if done.isLive, now < waitDeadline, wanted.ranges.last?.upperBound ?? 0 > (done.last ?? -1) + 1 {
             return nil
         }
