@@ -18,8 +18,8 @@ struct StarvationNotice {
             "no parent answers; UDP may be blocked, which freshet doctor with the join URL checks"
         case upstream = "the parent answers, but has nothing to forward"
         case tooLong = """
-            the parent answers and has the stream, so the path's MTU is probably too small; \
-            the source needs --ts-packets 6, or 5 if it signs
+            the parent answers and has the stream, so the path is overloaded or its MTU is too small; \
+            for a small MTU, the source needs --ts-packets 6, or 5 if it signs
             """
     }
 

@@ -292,7 +292,7 @@ package struct TreePath: ~Copyable {
         guard multicastUse != .off, !isLeaving, !node.isEnding,
             named != offer || multicast?.epoch != node.epoch
         else { return }
-        if multicastUse == .bridge, named.island == nil, multicast == nil {
+        if multicastUse == .bridge, named.island == nil, multicast == nil, !forwarder.isScaled {
             context.report(.notice("this viewer cannot be a bridge: the source was started without --island"))
         }
         offer = named
