@@ -41,7 +41,9 @@ struct Failover {
             {
                 Self.noteNoAnswer(to: member, from: assigned, stripe, in: &tree)
             }
-            FailureDetector.probe(member, in: &tree)
+            // Nobody depends on a member without a slot, and a test may have filled its queue.
+            let graceInterval = tree.members[member].trial.isUnserved ? Self.trialGraceInterval : .zero
+            FailureDetector.probe(member, allowing: graceInterval, in: &tree)
             // A new entry still names its old parent in the site.
             // A member whose move away from the source has failed names the source, and may need it again.
             let isEntry = tree.entry(above: member, stripe) == member
@@ -127,6 +129,7 @@ struct Failover {
             }
             if message.reason == .refused, tree.members[parent].slots.unusedCount < 0 {
                 // The member has stayed, but its slot was given away. Without another slot, the parent drops one child.
+                tree.members[member].trial.noteFailedDisplacement(now: tree.now)
                 _ = ParentSearch.moving(member, stripe, excluding: [parent] + excluded, in: tree).attach(
                     member, in: &tree)
                 Signalling.release(member, from: parent, in: &tree)

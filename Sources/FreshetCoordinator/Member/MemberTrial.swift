@@ -32,6 +32,8 @@ struct MemberTrial: Sendable {
     var isPadding = false
     /// The member that has taken its slot without a proven uplink, and has become its parent.
     var displacer: (member: MemberID, at: Instant)?
+    /// Until then it keeps its slot, because it could not reach the member that had taken that.
+    var keepsSlotUntil = Instant.zero
     /// What it was last told about its lack of a parent.
     var reportedCause: StarvationCause?
     private var startedAt: Instant?
@@ -59,6 +61,10 @@ struct MemberTrial: Sendable {
 
     func wasDropped(by parent: MemberID, now: Instant) -> Bool {
         drop.map { $0.parent == parent && now - $0.at < Self.dropInterval } ?? false
+    }
+
+    mutating func noteFailedDisplacement(now: Instant) {
+        keepsSlotUntil = now + Self.unreachableIntervals.avoided
     }
 
     mutating func noteSlowParent(now: Instant) { slowParentAt = now }

@@ -168,7 +168,7 @@ enum Placement {
             let leaf = tree.slotIndex.leaves(stripe: stripe, depth: depth, random: &tree.random).cheapest {
                 leaf in
                 guard leaf != member, let parent = tree.forest.parent(leaf, stripe),
-                    !tree.hasParentInSite(leaf, stripe),
+                    !tree.hasParentInSite(leaf, stripe), tree.members[leaf].trial.keepsSlotUntil <= tree.now,
                     delayBelow == .max || !SiteExports.isLimited(parent, in: tree),
                     !roots.contains(where: { tree.forest.isAtOrAbove($0, of: parent, stripe) }),
                     tree.members.canReach(parent, from: member), tree.members.canReach(member, from: leaf),

@@ -50,9 +50,25 @@ enum SiteEntries {
             }
             Signalling.stop(stripe, to: entry, from: parent, in: &tree)
         }
+        guard !move(entries, below: kept, stripe, in: &tree),
+            tree.members[kept].slots.unusedCount <= 0
+        else { return }
+        // The best entry has no slot. One that has may do, unless its own link is too slow.
+        let others = entries.filter {
+            $0 != kept && tree.members[$0].slots.unusedCount > 0 && !tree.members[$0].health.isCongested
+        }
+        guard let other = others.cheapest({ cost(ofKeeping: $0, stripe, in: tree) }) else { return }
+        _ = move(entries, below: other, stripe, in: &tree)
+    }
+
+    /// Returns false if `entries` has some to move, and none of them has found a slot.
+    private static func move(_ entries: [Int], below kept: Int, _ stripe: Int, in tree: inout TreeModel)
+        -> Bool
+    {
         let surplus = entries.filter {
             $0 != kept && tree.members[$0].connection != nil && tree.members[$0].ping.deadline == nil
         }
+        var hasSucceeded = surplus.isEmpty
         let first = Int(tree.random.below(UInt64(max(1, surplus.count))))
         for entry in (surplus[first...] + surplus[..<first]).prefix(attemptLimit) {
             guard let former = tree.forest.parent(entry, stripe) else { continue }
@@ -63,7 +79,9 @@ enum SiteEntries {
             tree.members[entry].coldBackupsGiven = nil
             Signalling.release(entry, from: former, in: &tree)
             Placement.completeMove(entry, stripe, in: &tree)
+            hasSucceeded = true
         }
+        return hasSucceeded
     }
 
     /// The entry that stays is one that works, and then the one with the most descendants.

@@ -76,9 +76,8 @@ enum SiteMembership {
             } ?? false
         guard exchange(&tree.members[member].site.sharesUplink, with: shares) != shares else { return }
         tree.sites.sharingCount += shares ? 1 : -1
-        guard tree.members[member].connection != nil, !tree.isLeaving(member), !tree.run.hasEnded else {
-            return
-        }
+        let isPlaceable = !tree.run.hasEnded || tree.members[member].isWaiting
+        guard tree.members[member].connection != nil, !tree.isLeaving(member), isPlaceable else { return }
         tree.members[member].coldBackupsGiven = nil
         ChildLimits.update(member, in: &tree)
         tree.reindex(member)

@@ -268,6 +268,7 @@ package struct Receiver: ~Copyable {
         }
         (facts.isTreeDelivering, facts.isTreeEnding) = (tree.highest != nil, tree.run.hasEnded)
         (facts.renditions.offers, facts.renditions.probe) = (tree.renditions, tree.probe)
+        facts.sharesUplink = tree.sharesUplink
         facts.renditions.probesInSite = tree.probesInSite
         // A relay without an output has nothing to cut.
         facts.isCut =

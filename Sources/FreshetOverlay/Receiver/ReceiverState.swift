@@ -67,6 +67,8 @@ package struct ReceiverState {
         package var hasNodeEnded = false, hasTripped = false, isCongested = false, hasLeft = false
         /// The tree has brought a packet since the node last joined.
         package var isTreeDelivering = false
+        /// Other members are behind the same uplink.
+        package var sharesUplink = false
         /// The tree is about to end by itself.
         package var isTreeEnding = false
         /// Why the tree seems to deliver nothing of a stream that may be running.
@@ -134,6 +136,8 @@ package struct ReceiverState {
     private static let probeIntervals = Nanoseconds.seconds(2)...Nanoseconds.seconds(10)
     /// A member that is back from a pause stays a leaf until its link has carried the stream so long.
     private static let leafInterval = Nanoseconds.seconds(10)
+    /// Congestion that lasts so long without another pause may be that of a site whose members cannot feed each other.
+    private static let leafLimit = Nanoseconds.seconds(30)
     /// At the end of a stream, the directory's answer is waited for so long.
     private static let directoryTimeout = Nanoseconds.seconds(2)
 
@@ -255,8 +259,10 @@ package struct ReceiverState {
         if facts.hasTripped, let action = trip(now: now) { return action }
         if phase == .rejoining, facts.isTreeDelivering { phase = .receiving }
         guard let due = forwardDeadline else { return nil }
-        if phase != .receiving || facts.isCongested { forwardDeadline = now + ReceiverState.leafInterval }
-        guard due <= now, phase == .receiving, !facts.isCongested else { return nil }
+        let isWell = phase == .receiving && !facts.isCongested
+        if !isWell { forwardDeadline = now + ReceiverState.leafInterval }
+        let isOverdue = facts.sharesUplink && now - (resumedAt ?? now) >= ReceiverState.leafLimit
+        guard due <= now && isWell || isOverdue && phase == .receiving else { return nil }
         forwardDeadline = nil
         return .forward
     }

@@ -32,6 +32,8 @@ enum Parking {
 
     private static func park(_ stripe: Int, in state: inout TreeNodeState) {
         let link = state.stripes[stripe].parent
+        // A stripe whose slot is lost stays active until it has one again.
+        guard state.stripes[stripe].parking.pongsSincePath < pongLimit else { return }
         guard link >= 0, state.stripes[stripe].moveReason == nil, state.stripes[stripe].starvingSince == nil,
             state.links[link]?.up?.phase == .open
         else { return }

@@ -101,6 +101,16 @@ struct ReceiverStateTests {
         #expect(bench.run(9) == [] && bench.run(30) == [.forward])
     }
 
+    @Test func `behind a shared uplink it forwards after 30 s, even while it is congested`() {
+        let bench = StateBench()
+        _ = bench.trip()
+        #expect(bench.run(11) == [.rejoin(.pause)])
+        bench.facts.isTreeDelivering = true
+        bench.facts.isCongested = true
+        bench.facts.sharesUplink = true
+        #expect(bench.run(25) == [] && bench.run(10) == [.forward])
+    }
+
     @Test("A pause ends with the stream only when that is told, however long no coordinator answers")
     func endInPause() {
         let (silent, told, staying) = (StateBench(), StateBench(), StateBench { $0.stays = true })
