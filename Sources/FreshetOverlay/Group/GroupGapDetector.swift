@@ -21,7 +21,7 @@ struct GroupGapDetector {
     /// A source keeps no more packets.
     private static var claimLimit: Int64 { 1024 }
 
-    /// The lowest packet and the first arrival, until a heartbeat says where the stream began.
+    /// The lowest packet that has arrived or is requested, and the first arrival.
     private var start: (sequence: Int64, arrival: Instant)?
     /// This member was there when the stream began.
     var claimsBeginning = false
@@ -62,8 +62,10 @@ struct GroupGapDetector {
 
     /// A heartbeat says that the stream began with `first`.
     mutating func noteStart(_ first: Int64, latency: Nanoseconds, now: Instant) -> LeadingGap? {
-        defer { start = nil }
-        return leadingGap(from: first, latency: latency, now: now)
+        let gap = leadingGap(from: first, latency: latency, now: now)
+        // A heartbeat may come ahead of the first packet, so only a later one shows whether more is owed.
+        if let gap { start?.sequence = gap.range.lowerBound }
+        return gap
     }
 
     private func leadingGap(from first: Int64, latency: Nanoseconds, now: Instant) -> LeadingGap? {

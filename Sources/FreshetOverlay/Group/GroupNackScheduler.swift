@@ -262,7 +262,7 @@ struct GroupNackScheduler: ~Copyable {
         // Across routers, a retry or the fallback needs time. In a large group, other members' NACKs take their place.
         let isSmall = session.size.value < NackBackoffWindow.largeSize
         let slack =
-            scope == .group && session.path.isUnicast && isSmall ? min(slack, session.latency / 2) : slack
+            session.path.isUnicast && isSmall ? min(slack, session.latency / 2) : slack
         let wait = window.draw(scope, round: round, wasNacked: wasNacked, slack: slack, in: &session)
         // Where losses are shared, the local repairer's loss notice gets time to arrive.
         let awaitsNotice = scope == .segment && round == 0 && role.areLossesShared

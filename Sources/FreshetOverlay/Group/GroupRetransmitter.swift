@@ -7,6 +7,11 @@ struct GroupRetransmitter: ~Copyable {
     /// A whole retransmission of a packet up to this length fits any path (RFC 791 §3.1).
     private static var shortByteCount: Int { 512 }
 
+    /// A NACK for one of so many first packets may show that routers have dropped the beginning.
+    private static var firstCount: Int64 { 128 }
+    /// The source then keeps its packets for so long, since the token bucket passes them only at the stream's rate.
+    private static var beginningInterval: Nanoseconds { .milliseconds(1_500) }
+
     private var pending: PendingRetransmissions
     /// False for a member that never retransmits.
     let isEnabled: Bool
@@ -44,6 +49,7 @@ struct GroupRetransmitter: ~Copyable {
 
     mutating func restart(_ configuration: GroupConfiguration) {
         cache.removeAll()
+        cache.holdDeadline = .zero
         firstSequence = nil
         pending = PendingRetransmissions(capacity: configuration.pendingTableSize)
     }
@@ -119,6 +125,9 @@ struct GroupRetransmitter: ~Copyable {
             return false
         }
         let isBeginning = firstSequence.map { sequence &- $0 < session.configuration.beginningCount } ?? false
+        if let firstSequence, sequence &- firstSequence < Self.firstCount, cache.holdDeadline == .zero {
+            cache.holdDeadline = now + Self.beginningInterval
+        }
         guard isBeginning || admit(origin.peer, in: &session) else { return false }
         let isShort = origin.port == .controlInHalves && largestByteCount <= Self.shortByteCount
         // NACKs within an RTT crossed the retransmission. A retry comes after 1.25 RTTs.

@@ -11,6 +11,8 @@ public struct HeldPackets: ~Copyable {
     /// Old packets go once in so many.
     private static let expiryStride: Int64 = 8
 
+    /// Until then no packet goes because of its age.
+    var holdDeadline = Instant.zero
     private var slots: FixedSlots<Packet>
     /// When each was put in: a packet made on this host has no arrival.
     private var times: [Instant]
@@ -73,7 +75,7 @@ public struct HeldPackets: ~Copyable {
         let first = newest &- mask
         if oldest < first { oldest = first }
         releaseOwn(below: first)
-        while oldest < newest {
+        while oldest < newest, now >= holdDeadline {
             if runs.contains(oldest) { return }
             if isInOwnSlot(oldest) && now - times[slot(oldest)] <= duration { return }
             _ = slots.take(slot(oldest))

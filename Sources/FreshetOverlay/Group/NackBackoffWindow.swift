@@ -50,7 +50,7 @@ struct NackBackoffWindow {
                 if size >= Self.largeSize { offset = max(.zero, min(measured, spare)) }
             } else if session.path.isUntested {
                 // The RTT and the size are guesses until the source has heard a volunteer.
-                window = max(window, session.latency.count * 3 / 8)
+                window = max(window, min(session.latency * 3 / 8, slack * 3 / 4).count)
                 size = max(size, Self.unknownSize)
             }
         }

@@ -10,8 +10,8 @@ struct RoutedChecker {
     private static let residualDivisor = 50
     /// So much loss, in parts per million, must have shown that nothing leads back to the source.
     private static let steadyLoss = 20_000
-    /// The source keeps a packet for a second, and NACKs, fallback and its budget take up to half of that. After a slower
-    /// start, part of the beginning may have expired, which must be counted as lost.
+    /// A viewer waits a second longer for the beginning, and NACKs, fallback and the source's budget take up to half of
+    /// that. After a slower start, part of the beginning may come too late, which must be counted as lost.
     private static let slowStartLimit = Nanoseconds.milliseconds(500)
 
     private let plan: RoutedPlan

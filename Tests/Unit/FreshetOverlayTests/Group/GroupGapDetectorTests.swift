@@ -28,4 +28,13 @@ import Testing
         #expect(detector.noteStart(190, latency: latency, now: .zero)?.range == 190..<197)
         #expect(detector.noteStart(190, latency: latency, now: .zero)?.range == nil)
     }
+
+    @Test("The beginning can be claimed after a heartbeat that has come ahead of the first packet")
+    func earlyHeartbeat() {
+        var detector = GroupGapDetector()
+        _ = detector.note(201, isRetransmission: false, now: .zero)
+        #expect(detector.noteStart(0, latency: .seconds(1), now: .zero)?.range == nil)
+        detector.claimsBeginning = true
+        #expect(detector.noteStart(0, latency: .seconds(1), now: .zero)?.range == 0..<201)
+    }
 }

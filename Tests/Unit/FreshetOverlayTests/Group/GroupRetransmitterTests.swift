@@ -47,4 +47,25 @@ import Testing
         retransmitter.advance(to: now + .milliseconds(30))
         #expect(retransmitter.hasWork != isCancelled)
     }
+
+    @Test("The source keeps the beginning longer once it is requested", arguments: [false, true])
+    func beginning(isRequested: Bool) {
+        var session = GroupSession.sample { ($0.role, $0.historyDuration) = (.source, .seconds(1)) }
+        var retransmitter = make(session.configuration)
+        func request(at milliseconds: Int64) -> Bool {
+            let now = Instant.zero + .milliseconds(milliseconds)
+            defer {
+                retransmitter.advance(to: now)
+                _ = retransmitter.next(pool: pool, counts: &session.counts, now: now)
+            }
+            return retransmitter.noteNackAsSource(
+                5, from: origin, roundTrip: .milliseconds(80), in: &session, now: now)
+        }
+        if isRequested { #expect(request(at: 800)) }
+        guard let packet = pool.allocate() else { return }
+        packet.info.flags = .hasSequence
+        packet.info.extendedSequence = 8
+        retransmitter.store(packet, now: .zero + .seconds(2))
+        #expect(request(at: 2_000) == isRequested)
+    }
 }
