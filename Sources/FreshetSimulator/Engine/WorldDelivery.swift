@@ -45,6 +45,7 @@ extension World where Node: ~Copyable {
         for member in 0..<net.groups[group].count where net.groups[group].isPresent[member] {
             let attachment = net.attachments[Int(first) + member]
             if attachment.node == cargo.sender { continue }
+            if blueprint.sweep?.routers[Int(attachment.node)].hasJoined(cargo.channel) == false { continue }
             if attachment.isDownCut {
                 lose(cargo.copy(), for: 1)
                 continue

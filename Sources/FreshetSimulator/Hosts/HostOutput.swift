@@ -48,7 +48,7 @@ final class HostOutput: NodeOutput {
     private var children: [[Int32]] = []
     /// The open sockets of the groups beside the tree.
     private var openPorts: Set<MulticastPort> = [] {
-        didSet { router?.isInGroup = openPorts.contains(.group) }
+        didSet { router?.joinedPorts = openPorts }
     }
     /// The host's own connection to the coordinator; `nil` where the world keeps that.
     private let link: (any CoordinatorLink)?

@@ -19,7 +19,7 @@ final class SweepState {
 
     /// True if a host on `segment` has joined the source's group. Routers forward it to no other segment.
     func hasGroupMember(on segment: Int32) -> Bool {
-        routers.indices.contains { routers[$0].isInGroup && plan.segment(of: Int32($0)) == segment }
+        routers.indices.contains { routers[$0].hasJoined(.media) && plan.segment(of: Int32($0)) == segment }
     }
 }
 
@@ -191,7 +191,7 @@ struct SweepHost: Host, ~Copyable {
 
     private mutating func exit(now: Instant) {
         process = nil
-        location.router.isInGroup = false
+        location.router.joinedPorts = []
         location.sweep.tcp.closeAll(of: location.host)
         let delay = location.host >= SweepPlan.firstViewer ? SweepHost.restartDelay : .milliseconds(10)
         if now + delay < location.sweep.plan.end { startDeadline = now + delay }

@@ -1,5 +1,6 @@
 import FreshetCoordinator
 import FreshetCore
+import FreshetOverlay
 import FreshetWire
 
 /// Between a host of a fault sweep and the network: gives it the addresses of its ``SweepSite``, and filters as that
@@ -11,8 +12,8 @@ final class SweepRouter {
     /// A NAT's port is a multiple of this, plus the number of the host.
     private static let portStep: UInt16 = 10_000
 
-    /// The host has joined the source's group.
-    var isInGroup = false
+    /// The groups that the host has joined.
+    var joinedPorts: Set<MulticastPort> = []
     /// Answers of the reflectors that the host has not been given yet.
     var reflections: [(bytes: [UInt8], sender: PeerAddress)] = []
     private let plan: SweepPlan
@@ -61,6 +62,15 @@ final class SweepRouter {
         if sites.count == 2, sites.contains(where: \.isSpoke), sites[0].name != sites[1].name { return nil }
         contacted[Int(other)] = true
         return other
+    }
+
+    /// False if `channel` is a stream's group that the host has not joined. The switch then keeps it off the host's link.
+    func hasJoined(_ channel: Channel) -> Bool {
+        switch channel {
+        case .media: joinedPorts.contains(.group)
+        case .island: host == SweepPlan.player || joinedPorts.contains(.island)
+        case .control, .tree, .islandControl: true
+        }
     }
 
     /// False if the host's NAT drops unicast from `other`.
