@@ -203,8 +203,7 @@ enum Signalling {
         let isAdded = parent == tree.source && tree.members[parent].slots.adjustedLimit > 0
         if isAdded, !tree.members[child].trial.stripes.isEmpty { return true }
         if tree.members[child].site.separation?.cause == .unreachable { return true }
-        // A member joins a group only when it has caught up.
-        guard let id = tree.members[child].site.id, tree.run.multicast.group == nil else { return false }
+        guard let id = tree.members[child].site.id else { return false }
         return !id.isPublic && !tree.sites.ofSource.contains(id)
     }
 }

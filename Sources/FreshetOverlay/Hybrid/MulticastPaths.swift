@@ -26,6 +26,8 @@ package enum MulticastPort: Int, CaseIterable, Sendable {
 final class MulticastPaths {
     /// The groups are joined after so long even if the tree has brought nothing.
     private static let treeTimeout = Nanoseconds.seconds(3)
+    /// After a replay that takes longer, the stream is well beyond the position that the parent named at its start.
+    private static let fastReplayDuration = Nanoseconds.milliseconds(200)
     /// A bridge resigns when it has been without a parent for so long. That is before a standby could miss its notices.
     private static let starvationTimeout = Nanoseconds.milliseconds(100)
 
@@ -48,6 +50,8 @@ final class MulticastPaths {
     private var startDeadline: Instant?
     private var listenDeadline = Instant.zero
     private var isTrusting = false
+    /// When the first packet came from the parent.
+    private var replayStart: Instant?
     /// Where the parent's stream was when it last said so.
     private var reportedSequence: Int64?
     private var isEnding = false
@@ -143,7 +147,9 @@ final class MulticastPaths {
     private func hasStarted(_ node: borrowing TreeNode, now: Instant) -> Bool {
         guard let deadline = startDeadline else { return true }
         // A slow replay is behind until the parent's next word on its position finds it level.
-        let isFresh = !isTrusting || reportedSequence != nil && reportedSequence != node.parentSequence
+        if node.highestSequence != nil { replayStart = replayStart ?? now }
+        let isSlow = isTrusting || now - (replayStart ?? now) > MulticastPaths.fastReplayDuration
+        let isFresh = !isSlow || reportedSequence != nil && reportedSequence != node.parentSequence
         reportedSequence = node.parentSequence
         let hasCaughtUp = isFresh && node.highestSequence.map { $0 >= node.parentSequence ?? $0 } ?? false
         // History comes slowly into a site, and the group must not come beside it.

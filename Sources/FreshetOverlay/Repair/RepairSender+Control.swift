@@ -4,6 +4,11 @@ internal import FreshetWire
 extension RepairSender {
     // MARK: Control that comes in
 
+    /// `peer`, which is behind a shared uplink, has yet to be sent `backlog` from the history.
+    mutating func noteReplay(of backlog: ReplayBacklog?, to peer: Peer, now: Instant) {
+        peers[peerIndex(of: peer, now)].pacer.noteReplay(of: backlog, now: now)
+    }
+
     /// An RTCP datagram came from `peer`: requests, round trip requests and answers. A peer that `isParked` gets the
     /// stream by multicast: what it requests and is missing here too is sent when it comes.
     /// - Parameter pacingInterval: The time between packets to a peer behind a shared uplink.
@@ -242,6 +247,7 @@ extension RepairSender {
 
     /// True when the packet is there to be requested and the peer has a token left.
     private mutating func mayRequest(_ sequence: Int64, _ peerIndex: Int, _ now: Instant) -> Bool {
+        if peers[peerIndex].pacer.backlog?.contains(sequence) == true { return false }
         statistics.requested += 1
         guard peers[peerIndex].takeToken(now) else {
             statistics.refused += 1

@@ -1,4 +1,16 @@
 import FreshetCore
+import FreshetWire
+
+/// The packets that a replay of history has yet to send.
+struct ReplayBacklog: Sendable {
+    let first: Int64
+    let stripes: StripeSet
+    let stripeCount: Int
+
+    func contains(_ sequence: Int64) -> Bool {
+        sequence >= first && stripes.has(Int(sequence.magnitude % UInt64(stripeCount)))
+    }
+}
 
 /// Limits the retransmissions that cross a site's uplink to half the stream's rate, once the uplink has dropped some. It
 /// goes by time and not by the media sent, so that the end of a stream is repaired too.
@@ -6,10 +18,13 @@ struct RetransmissionPacer: Sendable {
     /// So many lost retransmissions within a second start the limit, which then holds for the interval.
     private static let lossLimit = 4
     private static let holdInterval = Nanoseconds.seconds(10)
+    private static let replayInterval = Nanoseconds.seconds(1)
     private static let burstInterval = Nanoseconds.milliseconds(100)
 
     /// The time between two packets of the stream; `nil` where no uplink is crossed.
     var packetInterval: Nanoseconds?
+    /// These packets need no retransmission, which would only delay their replay.
+    private(set) var backlog: ReplayBacklog?
     /// The last retransmissions. A full queue drops the end of a burst.
     private var recent = InlineArray<16, (sequence: Int64, sentAt: Instant)>(repeating: (.min, .zero))
     private var losses = (count: 0, since: Instant.zero)
@@ -18,6 +33,12 @@ struct RetransmissionPacer: Sendable {
 
     /// True if one more packet may leave.
     func hasToken(now: Instant) -> Bool { now >= limitDeadline || now >= tokenDeadline }
+
+    /// While history crosses the uplink too, the limit holds before any retransmission is lost.
+    mutating func noteReplay(of backlog: ReplayBacklog?, now: Instant) {
+        self.backlog = backlog
+        if backlog != nil { limitDeadline = max(limitDeadline, now + Self.replayInterval) }
+    }
 
     mutating func noteSent(_ sequence: Int64, now: Instant) {
         guard let packetInterval else { return }

@@ -19,26 +19,32 @@ struct TreeForwarder {
     var haveChildrenChanged = false
     /// The tree is that of a scaled rendition, whose new members have slow links.
     var isScaled = false
-    /// The children whose links cross a site's uplink.
-    private var paced: Set<MemberID> = []
+    /// For each child that the coordinator has announced, whether its link crosses a site's uplink. A child that has
+    /// been removed may come back before the coordinator knows.
+    private var isPaced: [MemberID: Bool] = [:]
     /// The children that have waited for a parent since the stream began, and have not been served yet.
     private var waited: Set<MemberID> = []
 
     /// The coordinator announces or withdraws a child.
     mutating func note(_ message: ForwardMessage) {
-        if paced.count >= TreeForwarder.pacedLimit { paced.removeAll() }
+        if isPaced.count >= TreeForwarder.pacedLimit { isPaced.removeAll() }
         if waited.count >= TreeForwarder.pacedLimit { waited.removeAll() }
         if message.hasWaited, !message.stripes.isEmpty { waited.insert(message.child) }
-        if message.isPaced {
-            paced.insert(message.child)
-        } else if message.isGone || !message.stripes.isEmpty {
-            paced.remove(message.child)
-        }
+        if message.isPaced || !message.stripes.isEmpty { isPaced[message.child] = message.isPaced }
     }
 
     /// The stream's packet interval, if the link to `child` is paced.
     func pacingInterval(for child: MemberID) -> Nanoseconds? {
-        paced.contains(child) ? replay.packetInterval : nil
+        isPaced[child] == true ? replay.packetInterval : nil
+    }
+
+    /// Tells `history` which packets the child on `link` has yet to be sent.
+    func noteReplay(to link: Int, in history: inout RepairSender, _ node: borrowing TreeNode, now: Instant) {
+        let job = replay.jobs.lazy.filter { $0.link == link && $0.pace != .fast }.min { $0.next < $1.next }
+        let backlog = job.map {
+            ReplayBacklog(first: $0.next, stripes: $0.stripes, stripeCount: node.stripeCount)
+        }
+        history.noteReplay(of: backlog, to: Peer(UInt32(link)), now: now)
     }
 
     /// Forwards a new packet.
@@ -71,13 +77,17 @@ struct TreeForwarder {
         let openingDuration =
             waited.remove(child) != nil ? TreeForwarder.waitedOpeningDuration : TreeForwarder.openingDuration
         let isOpening = !isScaled && firstPacketAt.map { now - $0 < openingDuration } ?? false
-        let keyframe = isOpening ? .min : start.sequence ?? oldest ?? .min
+        let usualStart = isOpening ? .min : start.sequence ?? oldest ?? .min
+        // The stripes of a new child begin together, even if the opening has ended or a keyframe has come between them.
+        let keyframe = first == nil ? replay.jobs.first { $0.link == link }?.first ?? usualStart : usualStart
         // A rising pace would fill the queue that a trial watches. But a stripe must soon be level with the others.
         let isSteady = isOnTrial && stripes.count == node.stripeCount
+        // All the history would load an uplink for seconds, and still leave a gap. An unknown child may be behind one.
+        let exceedsHistory = first ?? .max < oldest ?? .min
+        let crossesUplink = isPaced[child] ?? (exceedsHistory && !isOpening)
         let pace: HistoryReplay.Pace =
-            isScaled && first == nil ? .slow : !paced.contains(child) ? .fast : isSteady ? .slow : .rising
-        // All the history would load an uplink for seconds, and still leave a gap.
-        let isOutOfReach = pace != .fast && first ?? .max < oldest ?? .min
+            isScaled && first == nil ? .slow : !crossesUplink ? .fast : isSteady ? .slow : .rising
+        let isOutOfReach = pace != .fast && exceedsHistory
         if isOutOfReach { history.skipGap(before: keyframe, for: Peer(UInt32(link)), now: now) }
         replay.begin(
             UInt16(link), stripes, from: isOutOfReach ? keyframe : first ?? keyframe, pace: pace, now: now)
