@@ -121,6 +121,15 @@ enum SourceSlots {
         if count > tree.members[source].slots.limit { setLimit(count, of: source, in: &tree) }
     }
 
+    /// A child has failed to leave `parent`, whose slot may have been given away. A source that has failed no trial keeps
+    /// both.
+    static func keepChildren(of parent: Int, in tree: inout TreeModel) {
+        guard parent == tree.source, tree.members[parent].slots.unusedCount < 0, !areExhausted(in: tree),
+            !tree.sourceGrowth.hasFailed
+        else { return }
+        setLimit(widestCount(of: parent, in: tree) * tree.forest.stripeCount, of: parent, in: &tree)
+    }
+
     /// The most children on any stripe.
     private static func widestCount(of source: Int, in tree: borrowing TreeModel) -> Int {
         tree.stripes.map { Int(tree.forest[source, $0].childCount) }.max() ?? 0

@@ -103,6 +103,8 @@ struct CongestionReview {
         ChildLimits.update(member, in: &tree)
         guard let move = tree.members[member].health.trialMove.take(), now - move.at <= recoveryInterval,
             let parent = tree.members.index(of: move.from),
+            // A member whose move has failed has recovered below that parent.
+            !tree.children(of: parent).contains(member),
             let last = exchange(&tree.members[parent].health.relieved, with: (id, now)),
             last.member != id, now - last.at <= uplinkPenalty
         else { return }

@@ -127,6 +127,7 @@ struct Failover {
             if message.reason == .refused, let former, !tree.members.shareSite(member, parent) {
                 SiteMembership.noteFailure(of: member, below: former, stripe, in: &tree)
             }
+            if message.reason == .refused { SourceSlots.keepChildren(of: parent, in: &tree) }
             if message.reason == .refused, tree.members[parent].slots.unusedCount < 0 {
                 // The member has stayed, but its slot was given away. Without another slot, the parent drops one child.
                 tree.members[member].trial.noteFailedDisplacement(now: tree.now)

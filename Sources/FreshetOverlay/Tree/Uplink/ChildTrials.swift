@@ -76,7 +76,9 @@ struct ChildTrials {
         if contains(member) { return }
         children.append(Child(member: member))
         let queue = QueueProbe(initialDelay: witnesses.count > 1 ? delay(now: now) : .zero)
-        witnesses = (named + [member]).map { id in
+        // A path also shows the queue of its child's own uplink, so one child alone could fail the others.
+        let newest = children.suffix(Self.newestCount).map(\.member).filter { !named.contains($0) }
+        witnesses = (named + newest).map { id in
             witnesses.first { $0.member == id } ?? Witness(member: id, queue: queue)
         }
     }

@@ -91,4 +91,15 @@ struct SourceSlotsTests {
         bench.send(.moved(message), from: 5)
         #expect(bench.children(of: 0) == [1, 2, 3, 4])
     }
+
+    @Test func `a child whose move has failed stays, though its slot was given away`() {
+        let bench = SiteBench.testing()
+        let homes = (0..<5).map { _ in bench.joinHome() }
+        bench.report(from: 0, passed: [2, 3, 4])
+        let former = bench.parent(homes[4]).map(bench.id) ?? .none
+        let move = MovedMessage(stripes: StripeSet(0), from: former, to: bench.id(0), reason: .refused)
+        #expect(bench.children(of: 0).count == 4)
+        bench.send(.moved(move), from: homes[4])
+        #expect(bench.children(of: 0).count == 5 && bench.coordinator.tree.members[0].slots.limit == 5)
+    }
 }

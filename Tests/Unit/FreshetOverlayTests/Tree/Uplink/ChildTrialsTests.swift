@@ -8,13 +8,14 @@ struct ChildTrialsTests {
     /// Child 9 on trial for 12 s beside the witnesses 1 and 2. The closures take a member and the milliseconds since the
     /// start, and give the queueing delay in milliseconds and the loss in percent.
     private func run(
-        isSource: Bool = true, delay: (UInt32, Int64) -> Int64 = { _, _ in 0 },
+        isSource: Bool = true, hasEarlierTrial: Bool = false, delay: (UInt32, Int64) -> Int64 = { _, _ in 0 },
         loss: (UInt32, Int64) -> Int = { _, _ in 0 }
     ) -> (passedAt: Int64?, provenAt: Int64?, failedAt: Int64?) {
         var trials = ChildTrials(isSource: isSource)
         var answers: [(nonce: UInt64, arrival: Instant)] = []
         var requested: [UInt32: Int] = [:]
         var result: (passedAt: Int64?, provenAt: Int64?, failedAt: Int64?)
+        if hasEarlierTrial { trials.begin(MemberID(8), witnesses: [MemberID(1), MemberID(2)], now: .zero) }
         trials.begin(MemberID(9), witnesses: [MemberID(1), MemberID(2)], now: .zero)
         for time in stride(from: Int64(0), to: 12_000, by: 40) where !trials.isEmpty {
             let now = Instant.zero + .milliseconds(time)
@@ -60,6 +61,10 @@ struct ChildTrialsTests {
         #expect(run(delay: { $0 == 1 ? 0 : $1 / 10 }).provenAt != nil)
         #expect(run(delay: { _, _ in 300 }).provenAt != nil)
         #expect(run(delay: { $1 % 2000 < 1000 ? 0 : max(0, 150 - $1 % 1000 / 4) }).provenAt != nil)
+    }
+
+    @Test func `a path without a queue to an earlier child on trial shows that the uplink has none`() {
+        #expect(run(hasEarlierTrial: true, delay: { $0 == 8 ? 0 : $1 / 10 }).provenAt != nil)
     }
 
     @Test func `new loss at two children fails the trial, and their usual loss does not`() {
