@@ -7,7 +7,11 @@ internal import FreshetCore
 /// stream no packet. It fails when that leaves it behind its rate.
 package struct DownlinkProbe {
     /// What a probe has found.
-    package enum Outcome: Sendable { case passed, failed }
+    package enum Outcome: Sendable {
+        case passed, failed
+        /// Nothing has come back, as when the parent is answering another child.
+        case unanswered
+    }
 
     private static let requestInterval = Nanoseconds.milliseconds(20)
     /// The rate rises for so long. Then it holds for longer than the token bucket of a shaper lasts.
@@ -80,7 +84,9 @@ package struct DownlinkProbe {
     }
 
     private func judge(now: Instant) -> Outcome? {
-        if let oldest = pending.first, now - oldest.time > DownlinkProbe.ramp { return .failed }
+        if let oldest = pending.first, now - oldest.time > DownlinkProbe.ramp {
+            return answerCount == 0 ? .unanswered : .failed
+        }
         // A policer drops without a queue. Random loss of a few percent each way stays below this.
         let settledCount = pending.reduce(requestedCount) { $0 - $1.count }
         if (answerCount + 4 + packetsPerSecond / 25) * 100 < settledCount * 80 { return .failed }

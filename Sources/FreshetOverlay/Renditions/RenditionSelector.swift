@@ -131,7 +131,8 @@ package struct RenditionSelector {
         }
         guard let outcome = facts.probe, let target = probed.take() else { return nil }
         if outcome == .passed, target == higher.rendition { return .change(.up(target)) }
-        probeInterval.double()
+        // At the same interval as a sibling, every probe would meet that sibling's.
+        if outcome == .unanswered { probeInterval.reset() } else { probeInterval.double() }
         probeDeadline = now + probeInterval.value
         return nil
     }

@@ -194,7 +194,7 @@ struct ReceiverStateTests {
     func stepsUp() {
         let bench = ladder(.auto)
         _ = bench.overload(2600)
-        #expect([.failed, .failed, .failed, .passed].map(bench.probe) == [4, 8, 12, 12])
+        #expect([.failed, .failed, .failed, .unanswered, .passed].map(bench.probe) == [4, 8, 12, 12, 4])
         for wait in [30, 60] {
             #expect(bench.state.rendition == .source && bench.overload(2600).count == 2)
             #expect(bench.probe(.passed) == wait)

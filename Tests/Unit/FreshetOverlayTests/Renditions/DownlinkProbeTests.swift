@@ -43,9 +43,9 @@ import Testing
         #expect(result.outcome == .failed && result.longestWait < 0.2, "\(result)")
     }
 
-    @Test func `a policer fails it, and so does a parent that does not answer`() {
+    @Test func `a policer fails it, and a parent that does not answer decides nothing`() {
         #expect(probe(rate: 200, spare: 100, burst: 10, queueLimit: 0).outcome == .failed)
-        #expect(probe(rate: 200, spare: 1000, lossPercent: 100).outcome == .failed)
+        #expect(probe(rate: 200, spare: 1000, lossPercent: 100).outcome == .unanswered)
     }
 
     @Test func `random loss seldom fails it`() {
