@@ -14,15 +14,13 @@ struct DeliveryLedger {
         var headDeadline: Instant?
         var isHeadCounted = false
         var index: UInt32 = 0
-        /// The highest packet but one, and whether a lower packet has come after the highest.
+        /// The highest packet but one.
         var secondHighest = Int64.min
-        var isHighestContradicted = false
+        /// The reorder buffer drops a single packet far ahead if a lower one follows within the latency.
+        var isHighestDropped = false
 
-        /// The highest packet that the reorder buffer keeps. It drops a single one far ahead if lower ones follow.
-        var last: Int64 {
-            let isSuspect = isHighestContradicted && secondHighest &+ SequenceJump.limit < highest
-            return isSuspect && secondHighest >= lowest ? secondHighest : highest
-        }
+        /// The highest packet that the reorder buffer keeps.
+        var last: Int64 { isHighestDropped && secondHighest >= lowest ? secondHighest : highest }
     }
 
     /// Runs that are remembered before and after their turn.
@@ -107,7 +105,7 @@ struct DeliveryLedger {
             guard admitOther(packet.info, context: &context) else { return false }
         } else {
             current.secondHighest = current.highest
-            current.isHighestContradicted = false
+            current.isHighestDropped = false
             (current.highest, current.lastAt) = (number, context.now)
         }
         packet.info.epoch = current.index
@@ -123,7 +121,8 @@ struct DeliveryLedger {
         if now - current.lastAt > latency + DeliveryLedger.stopSilence { return false }
         if number > current.secondHighest, number < current.highest {
             current.secondHighest = number
-            current.isHighestContradicted = true
+            let isSuspect = number &+ SequenceJump.limit < current.highest && now - current.lastAt < latency
+            if isSuspect { current.isHighestDropped = true }
         }
         guard number < current.lowest else { return true }
         guard now < current.headDeadline ?? now else { return false }

@@ -140,4 +140,15 @@ struct DeliveryLedgerTests {
         _ = bench.close()
         #expect(bench.lostCount == lostCount)
     }
+
+    @Test("A last packet far ahead counts as lost if the reorder buffer has dropped it", arguments: [0, 1])
+    func droppedLast(pauseSeconds: Int64) {
+        let bench = LedgerBench()
+        bench.announce(2)
+        bench.give(2, [1000, 1200])
+        bench.pass(pauseSeconds)
+        bench.give(2, 1001..<1200)
+        bench.announce(2, age: pauseSeconds, newest: 1200, hasEnded: true)
+        #expect(bench.close() == (pauseSeconds == 0 ? ["the last packet of the stream is missing"] : []))
+    }
 }
