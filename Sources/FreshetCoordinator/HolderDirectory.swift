@@ -119,6 +119,12 @@ package struct HolderDirectory {
         return message
     }
 
+    /// True if `connection` serves packets that it gets from other holders, and not from the tree.
+    private func isFollower(_ connection: UInt32) -> Bool {
+        guard servers.contains(connection), let report = clients[connection]?.report else { return false }
+        return !report.isSource && report.member == .none
+    }
+
     /// The peers that reach back to `from`, or else furthest, and then the source. Each client gets its own order, and
     /// the same each time: load spreads, and a client keeps its holder. Peers in its own site come first.
     private func holders(of epoch: UInt32, from: Int64, for requester: UInt32, at origin: PeerAddress)
@@ -127,9 +133,13 @@ package struct HolderDirectory {
         var found: [(holder: Holder, isSure: Bool, start: Int64, order: UInt64, isInSite: Bool)] = []
         for connection in servers where connection != requester {
             guard let client = clients[connection], let route = client.route(from: origin),
-                let holding = client.report.holdings.first(where: { $0.epoch == epoch }),
-                holding.isLive || holding.last >= from
+                var holding = client.report.holdings.first(where: { $0.epoch == epoch })
             else { continue }
+            // Followers that serve would stall if they followed each other, so each may follow only earlier ones.
+            if connection > requester, isFollower(connection), isFollower(requester) {
+                holding.isLive = false
+            }
+            guard holding.isLive || holding.last >= from else { continue }
             let report = client.report
             let admissionToken = AdmissionToken(
                 epoch: epoch, parent: MemberID(connection), child: MemberID(requester), stripes: [],

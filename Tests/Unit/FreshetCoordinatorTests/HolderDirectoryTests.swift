@@ -100,4 +100,17 @@ struct HolderDirectoryTests {
         #expect(locate(isUplinkFull: false) == [2, 1])
         #expect(locate(isUplinkFull: true) == [2])
     }
+
+    @Test("Of two followers that serve, only the later one may follow the other")
+    func followers() {
+        var bench = Bench()
+        bench.directory.follow(epoch: 2, highest: 900, hasEnded: false)
+        bench.hold(1, at: "192.0.2.1")
+        bench.hold(2, at: "192.0.2.2")
+        let areLive = [1, 2].map { (requester: UInt32) in
+            bench.directory.receive(.locate(epoch: 2, from: 500), from: requester)
+            return bench.directory.takeOutput().last?.message.holders?.map(\.holding.isLive)
+        }
+        #expect(areLive == [[false], [true]])
+    }
 }
