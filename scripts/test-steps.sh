@@ -36,6 +36,9 @@ fault_seeds=(232 596 613 697 840 1127 1300 1427 1717 1875 1938 25 366 446 621)
 # These have old packets after a silence, two restarts in a row, three sites that stay with two copies, a parked slot that
 # is lost, a displacement without a route, probes behind a full queue, and a routed LAN whose repairer answers late.
 fault_seeds+=(5140 5260 5459 5608 6397 5937 7412 5995 5109)
+# These have two entries without a coordinator, history beside a group or after an outage, a lagging stripe, a source that is
+# taken for full, followers of each other, and routers that drop much of the beginning.
+fault_seeds+=(5857 6968 7000 14180 26115 26139 6639 27657 36630 28992 41046)
 # These have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
 # Two have a single copy for many pages, and large keyframes for pages that have just begun. The last five have links that
 # never open, a dip that ends in an experiment, a slow root on a wide link, and large keyframes on a full uplink.

@@ -175,8 +175,7 @@ public struct TreeNode: ~Copyable {
         (state.now, state.membership.coordinatorHeardAt) = (now, now)
         switch message {
         case .welcome(let welcome): note(welcome)
-        case .assign(let assignment), .regraft(let assignment):
-            Assignments.apply(assignment, &upstream.subscriptions, in: &state)
+        case .assign(let assignment), .regraft(let assignment): upstream.apply(assignment, in: &state)
         case .coldBackups(let backups): upstream.failover.coldBackups.offers = backups.offers
         case .forward(let child):
             if state.membership.isLeaving { break }

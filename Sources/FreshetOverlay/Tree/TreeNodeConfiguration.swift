@@ -34,6 +34,8 @@ public struct TreeNodeConfiguration: Sendable {
     package var parkedPingInterval: Nanoseconds = .milliseconds(400)
     /// …and replaced after so long without an answer.
     package var parkedSilenceLimit: Nanoseconds = .seconds(2)
+    /// A stripe that is further behind the others skips its history; `nil` if none does.
+    package var lagLimit: Nanoseconds?
     /// A neighbour that said nothing for so long is forgotten.
     public var neighbourLimit: Nanoseconds = .seconds(7)
     /// While backups do not help, the coordinator is told so often.

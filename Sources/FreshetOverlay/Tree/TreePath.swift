@@ -77,6 +77,7 @@ package struct TreePath: ~Copyable {
         node = TreeNode(
             configuration: configuration.node, random: context.random.split(by: 17), now: context.now)
         node.configuration.join.features.insert(.trial)
+        node.configuration.lagLimit = max(latency, .seconds(1))
         uplink = UplinkTester(isSource: isSource, output: output, random: context.random.split(by: 18))
         repair = HopRepair(configuration.repair, isSource: isSource, random: &context.random)
         node.delivery.latencyMilliseconds = UInt32(clamping: latency.count / 1_000_000)
@@ -244,6 +245,7 @@ package struct TreePath: ~Copyable {
         case .rejected: if !ending.isKnown, !isLeaving { context.counters.add(.malformed) }
         case .neighbour(let link):
             let interval = forwarder.pacingInterval(for: node.member(of: link) ?? .none)
+            if node.isBelow(link) { forwarder.noteReplay(to: link, in: &repair.sender, node, now: now) }
             repair.read(
                 packet.bytes, from: link, node: node, pacingInterval: interval, arrival: packet.info.arrival,
                 now: now)

@@ -6,6 +6,7 @@ import FreshetWire
 struct ParentFailover {
     var subscriptions = Subscriptions()
     var coldBackups = ColdBackups()
+    var failback = SiteFailback()
 
     // MARK: Timeouts
 
@@ -192,6 +193,7 @@ struct ParentFailover {
         let wasEntry = old >= 0 && !state.isInSite(old)
         state.stripes[stripe].promoteCandidate(now: state.now)
         state.tally.moveCount += 1
+        if reason != nil, !state.isInSite(new) { failback.noteEntry(now: state.now) }
         if old >= 0, old != new {
             let isBackup = state.stripes[stripe].backups.warm.contains(old)
             subscriptions.leave(StripeSet(stripe), on: old, keepsSlot: isBackup, in: &state)

@@ -4,6 +4,7 @@ import FreshetWire
 /// The child's side of the link protocol: takes what parents and backups send, and keeps their links alive.
 struct Upstream {
     var failover = ParentFailover()
+    private var laggingStripes = LaggingStripes()
     var subscriptions: Subscriptions {
         @inline(__always) _read { yield failover.subscriptions }
         @inline(__always) _modify { yield &failover.subscriptions }
@@ -18,6 +19,12 @@ struct Upstream {
             if let end = state.stripes[stripe].candidateHistoryEnd, sequence <= end { return }
             failover.completeMove(stripe, in: &state)
         }
+    }
+
+    /// Takes the coordinator's choice of parents and warm backups.
+    mutating func apply(_ assignment: AssignMessage, in state: inout TreeNodeState) {
+        failover.failback.note(assignment)
+        Assignments.apply(assignment, &failover.subscriptions, in: &state)
     }
 
     /// Takes a message with the token of the parent on `link`; false if parents send no such message. `ssrc` is the epoch
@@ -214,6 +221,8 @@ struct Upstream {
             if up.pingedAt + interval <= now, let ping = state.links.entries[link]?.up?.nextPing(now: now) {
                 Parking.sendPark(on: link, in: &state)
                 state.send(ping, on: link)
+                laggingStripes.check(&failover.subscriptions, in: &state)
+                failover.failback.attempt(awayFrom: link, &failover.subscriptions, in: &state)
             }
             state.checkLinks(by: (state.links[link]?.up?.pingedAt ?? now) + interval)
         }
