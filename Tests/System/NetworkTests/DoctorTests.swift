@@ -116,7 +116,8 @@ struct DoctorTests {
                 open.map { ($0, "the sender answers NACKs", 0) } + [
                     (group(5100) + "?interface=media0", "port 5101, and this host's firewall", 1),
                     (local(5200), "port 5201, and this host's firewall", 1),
-                    (group(5300) + "?interface=media0", "port 5301; a firewall at the sender", 1),
+                    // The NACKs that the sender's firewall drops in the group reach it by unicast.
+                    (group(5300) + "?interface=media0", "the sender answers NACKs", 0),
                     (local(5400), "a firewall at the sender", 1),
                     (group(5500) + "?interface=media0", "raise --latency", 0),
                     (group(5600) + "?interface=media0", "offers no retransmissions", 0),

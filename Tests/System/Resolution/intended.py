@@ -8,6 +8,7 @@ MOVED = "relay lists and checks the options that it shares with its tree later t
 # A pattern for the subject, one for an entry of its help that has come (+) or gone (-), and the reason.
 HELP = [
     (".*", r"\+ --dry-run ", "--dry-run is new"),
+    (".*", r". dscp=N ", "dscp= also marks NACKs, retransmissions and a tree's traffic"),
     ("send", r". (INPUT|--latency) ", "send's help says that it receives a stream URL"),
     ("relay", rf"\+ (--({TREE_OPTIONS}) |freshet relay .* --name )", "relay has the options of a tree's source"),
     ("relay", r". --(to|announce|smoothing|children|token-file) ", "relay's help says how an option applies to its tree"),
