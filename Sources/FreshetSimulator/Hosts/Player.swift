@@ -29,6 +29,8 @@ struct Player: ~Copyable {
     /// The node has delivered `packet`, which the source sent as `number`.
     mutating func take(_ packet: consuming Packet, number: Int64, _ hostContext: inout HostContext) {
         if seededBug == .order { hostContext.checkers.deliver(number, at: host) }
+        // As behind a jitter buffer, playback keeps its latency. Only a recorder waits longer for the beginning.
+        packet.info.awaitsBeginning = false
         let isRepair = packet.info.flags.contains(.isRetransmission)
         if !isWaiting(number, isRepair: isRepair, &hostContext) { hostContext.input.append(packet) }
         play(&hostContext)

@@ -122,6 +122,15 @@ struct SimulationTests {
         #expect(result.totals.lossCount > 1000)
     }
 
+    @Test("A viewer that loses the stream's first packet keeps its latency")
+    func lostBeginning() throws {
+        var island = try Scenario(
+            #require(BuiltInScenarios.text(of: "island")), name: "island", file: "island")
+        island.duration = .seconds(1)
+        let result = Simulation.run(island, seed: 1)
+        #expect(result.totals.longestWait <= island.latency + .milliseconds(1))
+    }
+
     /// The built-in scenario with a group and a tree, smaller and shorter.
     private func hybrid() throws -> Scenario {
         var hybrid = try Scenario(
