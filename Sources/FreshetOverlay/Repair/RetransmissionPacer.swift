@@ -8,12 +8,19 @@ struct ReplayBacklog: Sendable {
     let stripeCount: Int
 
     func contains(_ sequence: Int64) -> Bool {
-        sequence >= first && stripes.has(Int(sequence.magnitude % UInt64(stripeCount)))
+        sequence >= first && stripes.carries(sequence, stripeCount: stripeCount)
     }
 }
 
-/// Limits the retransmissions that cross a site's uplink to half the stream's rate, once the uplink has dropped some. It
-/// goes by time and not by the media sent, so that the end of a stream is repaired too.
+extension StripeSet {
+    /// True if packet `sequence` of a stream with `stripeCount` stripes belongs to one of these.
+    func carries(_ sequence: Int64, stripeCount: Int) -> Bool {
+        has(Int(sequence.magnitude % UInt64(Swift.max(1, stripeCount))))
+    }
+}
+
+/// Limits the retransmissions that cross a site's uplink to half the stream's rate, beside a replay and once the uplink
+/// has dropped some. It goes by time and not by the media sent, so that the end of a stream is repaired too.
 struct RetransmissionPacer: Sendable {
     /// So many lost retransmissions within a second start the limit, which then holds for the interval.
     private static let lossLimit = 4

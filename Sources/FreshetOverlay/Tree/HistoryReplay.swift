@@ -203,8 +203,7 @@ struct HistoryReplay {
         job.next = max(job.next, kept.lowerBound)
         var left = perTurn
         while left > 0, job.next <= highest {
-            let stripe = Int(job.next.magnitude % UInt64(max(1, stripeCount)))
-            if job.stripes.has(stripe) {
+            if job.stripes.carries(job.next, stripeCount: stripeCount) {
                 let sent = history.withKept(job.next) {
                     job.isDue($0.info.rtpTimestamp, now: now) && send($0, job.link)
                 }
