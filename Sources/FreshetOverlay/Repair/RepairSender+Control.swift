@@ -4,11 +4,6 @@ internal import FreshetWire
 extension RepairSender {
     // MARK: Control that comes in
 
-    /// `peer`, which is behind a shared uplink, has yet to be sent `backlog` from the history.
-    mutating func noteReplay(of backlog: ReplayBacklog?, to peer: Peer, now: Instant) {
-        peers[peerIndex(of: peer, now)].pacer.noteReplay(of: backlog, now: now)
-    }
-
     /// An RTCP datagram came from `peer`: requests, round trip requests and answers. A peer that `isParked` gets the
     /// stream by multicast: what it requests and is missing here too is sent when it comes.
     /// - Parameter pacingInterval: The time between packets to a peer behind a shared uplink.
@@ -16,10 +11,16 @@ extension RepairSender {
         _ control: RawSpan, from peer: Peer, isParked: Bool = false, pacingInterval: Nanoseconds? = nil,
         now: Instant
     ) {
+        read(control, from: peer, isParked: isParked, pacing: LinkPacing(interval: pacingInterval), now: now)
+    }
+
+    mutating func read(_ control: RawSpan, from peer: Peer, isParked: Bool, pacing: LinkPacing, now: Instant)
+    {
         guard var packets = CompoundPacket(parsing: control, allowsReducedSize: true) else { return }
         let peerIndex = peerIndex(of: peer, now)
         peers[peerIndex].isParked = isParked
-        peers[peerIndex].pacer.packetInterval = pacingInterval.map { min($0, Nanoseconds(meanInterval)) }
+        peers[peerIndex].pacer.packetInterval = pacing.interval.map { min($0, Nanoseconds(meanInterval)) }
+        peers[peerIndex].pacer.noteReplay(of: pacing.backlog, now: now)
         while let packet = packets.next() {
             if let request = RepairRequest(packet) {
                 take(request, packet, peerIndex, now)

@@ -12,6 +12,13 @@ struct ReplayBacklog: Sendable {
     }
 }
 
+/// What limits the retransmissions to a peer behind a shared uplink.
+struct LinkPacing: Sendable {
+    /// The time between two packets of the stream.
+    var interval: Nanoseconds?
+    var backlog: ReplayBacklog?
+}
+
 extension StripeSet {
     /// True if packet `sequence` of a stream with `stripeCount` stripes belongs to one of these.
     func carries(_ sequence: Int64, stripeCount: Int) -> Bool {

@@ -141,6 +141,14 @@ public struct HopRepair: ~Copyable {
         _ control: RawSpan, from link: Int, node: borrowing TreeNode, pacingInterval: Nanoseconds? = nil,
         arrival: Instant, now: Instant
     ) {
+        let pacing = LinkPacing(interval: pacingInterval)
+        read(control, from: link, node: node, pacing: pacing, arrival: arrival, now: now)
+    }
+
+    mutating func read(
+        _ control: RawSpan, from link: Int, node: borrowing TreeNode, pacing: LinkPacing, arrival: Instant,
+        now: Instant
+    ) {
         for stripe in stripes where node.repairLink(stripe: stripe, detour: 0) == link && node.isAbove(link) {
             // A parked parent may be ahead of the group: its heartbeat shows no loss.
             // Nor does it on a stripe that is flowing, since its number may be that of a faster stripe.
@@ -152,7 +160,7 @@ public struct HopRepair: ~Copyable {
         lastRequestTime = now
         sender.read(
             control, from: Peer(UInt32(link)), isParked: node.hasParkedChild(at: link),
-            pacingInterval: pacingInterval, now: now)
+            pacing: pacing, now: now)
     }
 
     /// Does what an event of `node` means for repair; most mean nothing.

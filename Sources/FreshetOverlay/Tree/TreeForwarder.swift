@@ -38,13 +38,13 @@ struct TreeForwarder {
         isPaced[child] == true ? replay.packetInterval : nil
     }
 
-    /// Tells `history` which packets the child on `link` has yet to be sent.
-    func noteReplay(to link: Int, in history: inout RepairSender, _ node: borrowing TreeNode, now: Instant) {
+    /// The pace of the child on `link`, and the packets that it has yet to be sent.
+    func pacing(of link: Int, _ node: borrowing TreeNode) -> LinkPacing {
         let job = replay.jobs.lazy.filter { $0.link == link && $0.pace != .fast }.min { $0.next < $1.next }
         let backlog = job.map {
             ReplayBacklog(first: $0.next, stripes: $0.stripes, stripeCount: node.stripeCount)
         }
-        history.noteReplay(of: backlog, to: Peer(UInt32(link)), now: now)
+        return LinkPacing(interval: pacingInterval(for: node.member(of: link) ?? .none), backlog: backlog)
     }
 
     /// Forwards a new packet.

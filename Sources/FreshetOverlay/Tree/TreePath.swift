@@ -244,11 +244,9 @@ package struct TreePath: ~Copyable {
         case .consumed: break
         case .rejected: if !ending.isKnown, !isLeaving { context.counters.add(.malformed) }
         case .neighbour(let link):
-            let interval = forwarder.pacingInterval(for: node.member(of: link) ?? .none)
-            if node.isBelow(link) { forwarder.noteReplay(to: link, in: &repair.sender, node, now: now) }
+            let pacing = forwarder.pacing(of: link, node)
             repair.read(
-                packet.bytes, from: link, node: node, pacingInterval: interval, arrival: packet.info.arrival,
-                now: now)
+                packet.bytes, from: link, node: node, pacing: pacing, arrival: packet.info.arrival, now: now)
         }
         handleEvents(context: &context)
     }

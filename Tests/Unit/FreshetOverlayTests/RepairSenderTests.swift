@@ -393,9 +393,9 @@ import Testing
         RepairBench.feed(&sender, 1000...1099, pool: pool, from: RepairBench.instant(0))
         let now = RepairBench.instant(100)
         let backlog = ReplayBacklog(first: 1007, stripes: StripeSet(1), stripeCount: 2)
-        sender.noteReplay(of: backlog, to: Peer(1), now: now)
         sender.read(
-            RepairBench.request(1000, [entry(0, mask: .max, round: 0)]).span.bytes, from: Peer(1), now: now)
+            RepairBench.request(1000, [entry(0, mask: .max, round: 0)]).span.bytes, from: Peer(1),
+            isParked: false, pacing: LinkPacing(backlog: backlog), now: now)
         // Of 1000 to 1016, the odd ones from 1007 on are left out.
         #expect(RepairBench.repairs(&sender, pool: pool, now).count == 12)
         sender.reset()
