@@ -18,6 +18,13 @@ enum StreamTracking {
         !state.isSource && state.end.isEnding && epoch != state.position.epoch
     }
 
+    /// A new source may be welcomed with the state of the run before, whose numbers say nothing of its own.
+    static func note(_ welcome: WelcomeMessage, in state: inout TreeNodeState) {
+        let epoch = state.isSource ? state.configuration.join.epoch : welcome.epoch
+        follow(epoch, in: &state)
+        if epoch == welcome.epoch { noteHighest(welcome.highestSequence, in: &state) }
+    }
+
     static func note(_ message: StreamStateMessage, in state: inout TreeNodeState) {
         if state.isSource || isNextStream(message.epoch, in: state) { return }
         follow(message.epoch, in: &state)

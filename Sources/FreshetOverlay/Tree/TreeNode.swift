@@ -197,8 +197,7 @@ public struct TreeNode: ~Copyable {
         if welcome.admissionKey != state.membership.admissionKey { downstream.requireReadmission(in: &state) }
         state.membership.note(welcome)
         state.configuration.join.isSwitching = false
-        StreamTracking.follow(isSource ? state.configuration.join.epoch : welcome.epoch, in: &state)
-        StreamTracking.noteHighest(welcome.highestSequence, in: &state)
+        StreamTracking.note(welcome, in: &state)
         downstream.slots.limit = Int(welcome.slotLimit)
         nat.start(welcome, in: &state)
         reports.start(welcome, in: &state)

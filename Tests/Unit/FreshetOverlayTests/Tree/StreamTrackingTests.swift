@@ -19,6 +19,21 @@ import Testing
         }
     }
 
+    @Test func `a new source does not take the numbers of the run before from its welcome`() {
+        var configuration = TreeNodeConfiguration()
+        configuration.join.role = .source
+        configuration.join.epoch = 0xABC2
+        var node = TreeNode(configuration: configuration, random: PRNG(seed: 1), now: .zero)
+        node.connected(now: .zero)
+        node.begin(at: 500)
+        var welcome = WelcomeMessage()
+        welcome.member = MemberID(1)
+        welcome.epoch = 0xABC0
+        welcome.highestSequence = 30_000
+        node.receive(.welcome(welcome), now: .zero)
+        #expect(node.epoch == 0xABC2 && node.knownSequence == 500)
+    }
+
     private func state(_ epoch: UInt32, _ highest: Int64, isOver: Bool = false) -> ControlMessage {
         .streamState(
             StreamStateMessage(epoch: epoch, hasEnded: isOver, highestSequence: highest, keyPeriod: 1))
