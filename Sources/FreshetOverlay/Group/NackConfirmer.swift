@@ -10,7 +10,10 @@ struct NackConfirmer: ~Copyable {
 
     /// A `sequence` of `nil` stands for no entry.
     private var queue: FixedRing<(requester: UInt32, sequence: Int64?)>
-    private var emptyDeadline = Instant(nanoseconds: .min)
+    /// Members that share a loss send their NACKs at about the same time, and each needs an answer.
+    private var emptyLimit = RateLimit(interval: Self.emptyInterval, burst: 8)
+    /// The last requester that was confirmed, which must not take the others' share.
+    private var last: (requester: UInt32, time: Instant)?
 
     init(_ configuration: GroupConfiguration) {
         queue = FixedRing(capacity: configuration.role == .source ? configuration.pendingTableSize : 1)
@@ -26,8 +29,10 @@ struct NackConfirmer: ~Copyable {
     /// A NACK of `requester` has been read.
     mutating func noteNack(of requester: UInt32, now: Instant) {
         let isQueued = !queue.isEmpty && queue[queue.count - 1].requester == requester
-        guard !isQueued, !queue.isFull, now >= emptyDeadline else { return }
-        emptyDeadline = now + Self.emptyInterval
+        if isQueued || queue.isFull { return }
+        if let last, last.requester == requester, now - last.time < Self.emptyInterval * 2 { return }
+        guard emptyLimit.take(at: now) else { return }
+        last = (requester, now)
         queue.append((requester, nil))
     }
 
