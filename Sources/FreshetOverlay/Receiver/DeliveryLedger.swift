@@ -164,7 +164,7 @@ struct DeliveryLedger {
     /// False while the run's first packet is not known.
     private mutating func countHead(of run: Run, context: inout StageContext) -> Bool {
         let owed = owedFirst(of: run)
-        guard let first = owed ?? (wantsPast ? run.state.oldest : nil) else {
+        guard let first = owed ?? (wantsPast ? run.state.beginning?.first ?? run.state.oldest : nil) else {
             return run.state.beginning != nil && !wantsPast
         }
         wantsPast = false
@@ -223,7 +223,7 @@ struct DeliveryLedger {
             context.report(
                 .notice(run.headDeadline == nil ? "none of the stream's \(count) packets has arrived" : text))
         }
-        if isReplaced, !state.hasEnded {
+        if isReplaced, !state.hasEnded || state.isEndAssumed {
             context.report(.notice("the source has restarted; the end of its last stream may be missing"))
         }
     }

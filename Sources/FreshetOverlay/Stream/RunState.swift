@@ -13,6 +13,8 @@ package struct RunState: Equatable, Sendable {
     package var newest: Int64?
     /// ``newest`` is the last packet.
     package var hasEnded = false
+    /// The end is only the last packet of the run's holders, since its source was not heard to end.
+    var isEndAssumed = false
 
     /// Nothing is known of the run `epoch`.
     package init(epoch: UInt32 = 0) { self.epoch = epoch }
@@ -22,6 +24,7 @@ package struct RunState: Equatable, Sendable {
         let holdings = (message.holders ?? []).map(\.holding)
         (epoch, hasEnded) = (message.epoch, message.hasEnded)
         (oldest, newest) = (message.first ?? holdings.map(\.first).min(), message.highest)
+        isEndAssumed = hasEnded && message.first == nil
         guard let first = message.first, let age = message.ageMilliseconds else { return }
         beginning = RunBeginning(StreamOrigin(first: first, ageMilliseconds: age), now: now)
     }
@@ -34,6 +37,7 @@ package struct RunState: Equatable, Sendable {
         }
         if let reported = other.oldest { oldest = min(oldest ?? reported, reported) }
         if let reported = other.newest { newest = max(newest ?? reported, reported) }
+        if other.hasEnded { isEndAssumed = other.isEndAssumed && (isEndAssumed || !hasEnded) }
         hasEnded = hasEnded || other.hasEnded
     }
 }

@@ -82,6 +82,32 @@ struct DeliveryLedgerTests {
         #expect(bench.close() == (wantsPast ? told : []) && bench.lostCount == 0)
     }
 
+    @Test func `the tree's word on the beginning will do while the directory is away`() {
+        let bench = LedgerBench(wantsPast: true)
+        var state = RunState(epoch: 2)
+        state.beginning = RunBeginning(first: 1000, at: bench.context.now - .seconds(60))
+        bench.ledger.note(state, now: bench.context.now)
+        bench.give(2, 7000...7010)
+        #expect(
+            bench.close() == ["the first 6000 packets of the stream are missing: no peer has served them"])
+    }
+
+    @Test(arguments: [1000, nil] as [Int64?])
+    func `an end that only the holders show may be too early`(first: Int64?) {
+        let bench = LedgerBench()
+        bench.announce(2)
+        bench.give(2, 1000...1099)
+        var message = HoldersMessage()
+        message.epoch = 2
+        message.first = first
+        message.highest = 1099
+        message.hasEnded = true
+        bench.ledger.note(RunState(message, now: bench.context.now), now: bench.context.now)
+        bench.give(4, [7])
+        let doubt = "the source has restarted; the end of its last stream may be missing"
+        #expect(bench.close() == (first == nil ? [doubt] : []))
+    }
+
     @Test("A run is one epoch across any silence, and a parent's history after that is dropped")
     func rejoin() {
         let bench = LedgerBench()
