@@ -31,6 +31,8 @@ struct RepairPeer: Sendable {
     var takeCount = 0
     /// Until the deadline, its requests for packets before this one are not served.
     var skip = (before: Int64.min, deadline: Instant.zero)
+    /// The first packet that it was sent. Another parent has lost the earlier ones.
+    var firstSent = Int64.min
     var congestion = PeerCongestion()
 
     /// Requests of a plain RIST receiver that were served since `requestedSince` packets had been sent, and the share of

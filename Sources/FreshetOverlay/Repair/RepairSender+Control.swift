@@ -136,7 +136,9 @@ extension RepairSender {
         _ now: Instant
     ) {
         if sequence < peers[peerIndex].skip.before, now < peers[peerIndex].skip.deadline { return }
-        peers[peerIndex].noteMissed(packetCount: packetCount, now: now)
+        if sequence >= peers[peerIndex].firstSent {
+            peers[peerIndex].noteMissed(packetCount: packetCount, now: now)
+        }
         let roundTrip = peers[peerIndex].reportedRoundTrip
         peers[peerIndex].pacer.noteRequest(sequence, roundTrip: roundTrip, now: now)
         let copies = wholeCopies(entry.quarterCopies)

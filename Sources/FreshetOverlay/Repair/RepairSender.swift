@@ -208,6 +208,11 @@ public struct RepairSender: ~Copyable {
         peers[peerIndex(of: peer, now)].skip = (sequence, now + Self.skipInterval)
     }
 
+    /// `peer` is sent the stream from packet `sequence` on. Its NACKs for earlier packets show no loss on this path.
+    mutating func noteStart(at sequence: Int64, for peer: Peer, now: Instant) {
+        peers[peerIndex(of: peer, now)].firstSent = sequence
+    }
+
     /// `peer` is gone: it is sent nothing any more, and whoever has its number next starts afresh.
     public mutating func forget(_ peer: Peer) {
         if let peerIndex = roll.firstIndex(of: peer) { seat(peer, at: peerIndex, heard: .zero) }

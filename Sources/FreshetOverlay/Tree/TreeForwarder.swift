@@ -7,6 +7,8 @@ struct TreeForwarder {
     private static let openingDuration = Nanoseconds.seconds(2)
     /// The same for a child that has waited for the trials of others.
     private static let waitedOpeningDuration = Nanoseconds.seconds(4)
+    /// After so long without a packet, the next may begin a burst of history.
+    private static let outageInterval = Nanoseconds.seconds(1)
     private static let pacedLimit = 16_384
 
     var replay = HistoryReplay()
@@ -15,6 +17,7 @@ struct TreeForwarder {
     private(set) var firstPacketAt: Instant?
     /// When the last new packet came.
     private(set) var lastPacketAt = Instant.zero
+    private var lastSequence: Int64 = 0
     /// A child came, left, moved or caught up since ``updateChildren(_:_:now:)``.
     var haveChildrenChanged = false
     /// The tree is that of a scaled rendition, whose new members have slow links.
@@ -54,13 +57,34 @@ struct TreeForwarder {
         now: Instant
     ) {
         let sequence = packet.info.extendedSequence
+        if now - lastPacketAt >= Self.outageInterval, firstPacketAt != nil {
+            pace(from: sequence, node, output, now: now)
+        }
         lastPacketAt = now
+        lastSequence = sequence
         if firstPacketAt == nil { firstPacketAt = now }
         start.note(packet.bytes, from: Int(packet.info.headerByteCount), sequence: sequence)
         replay.noteHighest(sequence, now: now)
         output.forward(packet, stripe: stripe, now: now)
         if replay.isEmpty { return }
         replay.missing(sequence, stripe) { _ = node.send(packet.bytes, on: Int($0), by: output) }
+    }
+
+    /// The stream resumes with packet `sequence` after an outage. Children behind an uplink get it from the history, since
+    /// this member's parent may send seconds of it at once.
+    @inline(never)
+    private mutating func pace(
+        from sequence: Int64, _ node: borrowing TreeNode, _ output: any NodeOutput, now: Instant
+    ) {
+        if node.isSource { return }
+        let first = min(sequence, lastSequence &+ 1)
+        for link in node.links.indices where isPaced[node.member(of: link) ?? .none] == true {
+            let stripes = node.stripesFed(to: link).intersection(StripeSet(first: node.stripeCount))
+            if stripes.isEmpty || replay.isCatchingUp(UInt16(link)) { continue }
+            replay.begin(UInt16(link), stripes, from: first, pace: .rising, now: now)
+            haveChildrenChanged = true
+        }
+        updateChildren(node, output, now: now)
     }
 
     /// Starts the child on `link` at packet `first`, or else at the last keyframe.
@@ -88,9 +112,11 @@ struct TreeForwarder {
         let pace: HistoryReplay.Pace =
             isScaled && first == nil ? .slow : !crossesUplink ? .fast : isSteady ? .slow : .rising
         let isOutOfReach = pace != .fast && exceedsHistory
-        if isOutOfReach { history.skipGap(before: keyframe, for: Peer(UInt32(link)), now: now) }
-        replay.begin(
-            UInt16(link), stripes, from: isOutOfReach ? keyframe : first ?? keyframe, pace: pace, now: now)
+        let peer = Peer(UInt32(link))
+        if isOutOfReach { history.skipGap(before: keyframe, for: peer, now: now) }
+        let next = isOutOfReach ? keyframe : first ?? keyframe
+        history.noteStart(at: next, for: peer, now: now)
+        replay.begin(UInt16(link), stripes, from: next, pace: pace, now: now)
     }
 
     /// `link` is closed.

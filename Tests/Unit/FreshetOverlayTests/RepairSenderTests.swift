@@ -387,6 +387,19 @@ import Testing
         sender.reset()
     }
 
+    @Test func `the gap that a former parent has left is repaired, but not counted as loss`() {
+        let pool = PacketPool(slotCount: 512)
+        var sender = RepairBench.sender()
+        RepairBench.feed(&sender, 1000...1099, pool: pool, from: RepairBench.instant(0))
+        let now = RepairBench.instant(100)
+        sender.noteStart(at: 1012, for: Peer(1), now: now)
+        sender.read(
+            RepairBench.request(1000, [entry(0, mask: .max, round: 0)]).span.bytes, from: Peer(1), now: now)
+        #expect(RepairBench.repairs(&sender, pool: pool, now).count == 17)
+        #expect(sender.takeMissedCount(of: Peer(1)) == 5)
+        sender.reset()
+    }
+
     @Test func `packets that a replay has yet to send are not retransmitted`() {
         let pool = PacketPool(slotCount: 512)
         var sender = RepairBench.sender()
