@@ -79,6 +79,11 @@ enum SiteMembership {
         let isPlaceable = !tree.run.hasEnded || tree.members[member].isWaiting
         guard tree.members[member].connection != nil, !tree.isLeaving(member), isPlaceable else { return }
         tree.members[member].coldBackupsGiven = nil
+        // Children in the site do not use a slow uplink, so the site's exports take over its limit.
+        if shares, SiteExports.isLimited(member, in: tree), tree.members[member].health.uplinkLimit != nil {
+            tree.members[member].health.uplinkLimit = nil
+            SiteExports.noteFailure(at: member, in: &tree)
+        }
         ChildLimits.update(member, in: &tree)
         tree.reindex(member)
         for stripe in tree.stripes

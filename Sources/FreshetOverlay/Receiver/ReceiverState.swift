@@ -136,8 +136,9 @@ package struct ReceiverState {
     private static let probeIntervals = Nanoseconds.seconds(2)...Nanoseconds.seconds(10)
     /// A member that is back from a pause stays a leaf until its link has carried the stream so long.
     private static let leafInterval = Nanoseconds.seconds(10)
-    /// Congestion that lasts so long without another pause may be that of a site whose members cannot feed each other.
-    private static let leafLimit = Nanoseconds.seconds(30)
+    /// A slow link of its own pauses a member again sooner than this. Milder congestion may be that of a site whose
+    /// members cannot feed each other, and must end before the circuit breaker trips.
+    private static let leafLimit = Nanoseconds.seconds(4)
     /// At the end of a stream, the directory's answer is waited for so long.
     private static let directoryTimeout = Nanoseconds.seconds(2)
 

@@ -13,6 +13,15 @@ struct SiteMembershipTests {
         #expect(bench.copies == [0, 100] && neighbours.map(bench.parent) == [0, 0])
     }
 
+    @Test func `a member whose uplink was too slow still feeds a neighbour that comes later`() {
+        let bench = SiteBench()
+        bench.fill(1)
+        bench.coordinator.tree.members[1].health.limitUplink(to: 0, penalty: .seconds(60), now: bench.now)
+        ChildLimits.update(1, in: &bench.coordinator.tree)
+        let neighbour = bench.join(office: 1, slots: 0)
+        #expect(bench.parent(neighbour) == 1 && bench.copies == [100])
+    }
+
     @Test func `a member that cannot reach its site gets a parent outside, and is tried again`() {
         let bench = SiteBench()
         bench.fill(2)
