@@ -103,6 +103,7 @@ struct Joining {
             join, observed: request.observed, reflectorNonce: nonce, now: tree.now)
         surveys.locate(member, join, in: &tree)
         tree.members[member].hasResumed = join.resuming != .none
+        if join.isSwitching { tree.members[member].hasSwitched = true }
         tree.members[member].trial.testsUplink = join.features.contains(.trial)
         SiteNaming.note(join, of: member, in: &tree)
         if tree.members[member].slots.limit == 0 { ChildLimits.assign(to: member, join, in: &tree) }

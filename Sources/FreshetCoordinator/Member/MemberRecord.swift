@@ -13,6 +13,8 @@ package struct MemberRecord: Sendable {
     var isWaiting = false
     /// It has come from another tree of the stream, or from an earlier coordinator.
     var hasResumed = false
+    /// It has come from another rendition, so its link has been too slow before.
+    var hasSwitched = false
     /// The record is free for another member.
     var isRemoved = false
 

@@ -195,10 +195,12 @@ enum Signalling {
         return message
     }
 
-    /// True if the link crosses the uplink of a site, or of a network in which more members are likely.
+    /// True if the link crosses the uplink of a site, of a network in which more members are likely, or of a member that has
+    /// changed its rendition.
     private static func needsPacing(from parent: Int, to child: Int, in tree: borrowing TreeModel) -> Bool {
         // A member that is treated as a single viewer is still behind the same uplink.
         if tree.members[parent].site.id == tree.members[child].site.id { return false }
+        if tree.members[child].hasSwitched { return true }
         if tree.site(of: child) != nil || SiteExports.isLimited(parent, in: tree) { return true }
         let isAdded = parent == tree.source && tree.members[parent].slots.adjustedLimit > 0
         if isAdded, !tree.members[child].trial.stripes.isEmpty { return true }

@@ -37,14 +37,16 @@ enum SiteRenditions: Sendable {
         guard let id = tree.members[member].site.id, tree.members[member].site.separation == nil,
             !tree.sites.ofSource.contains(id)
         else { return }
-        if let site = higher.sites.index(of: id),
-            let entry = higher.sites[site].entries[0].first(where: {
-                higher.isDelivering($0, 0) && !higher.members[$0].health.isWithdrawn
-            })
-        {
+        let entries = (higher.sites.index(of: id).map { higher.sites[$0].entries[0] } ?? []).filter {
+            !higher.members[$0].health.isWithdrawn
+        }
+        let newEntries = entries.filter { higher.now - higher.members[$0].joined < Self.trialInterval }
+        if let entry = entries.first(where: { higher.isDelivering($0, 0) }) {
             let health = higher.members[entry].health
-            let isNew = !health.wasWell && higher.now - higher.members[entry].joined < Self.trialInterval
-            self = isNew || health.isCongested ? .onTrial : .inSite
+            self = !health.wasWell && newEntries.contains(entry) || health.isCongested ? .onTrial : .inSite
+        } else if !newEntries.isEmpty {
+            // A full uplink may be why the entry misses its parent, and a probe would add to that.
+            self = .onTrial
         } else if let entry = tree.entry(above: member, 0), entry != member, tree.members[entry].hasResumed {
             // An entry that has joined this tree first has a fixed rendition, and never probes.
             self = .awaitsEntry

@@ -261,7 +261,9 @@ package struct Receiver: ~Copyable {
             peers.credential = credential
             node?.withNode { $0.tree?.prove(credential) }
         }
-        peers.member?.member = state.isNodeOut ? .none : peers.credential?.member ?? .none
+        // A holder that only probes the tree still follows another, which must not follow it in turn.
+        let isFollower = state.isNodeOut || state.phase == .probing
+        peers.member?.member = isFollower ? .none : peers.credential?.member ?? .none
         ledger?.note(tree.run, now: now)
         if tree.run.hasEnded, let last = tree.run.newest {
             peers.feed?.end(tree.run.epoch, at: last, now: now)
@@ -344,7 +346,9 @@ package struct Receiver: ~Copyable {
         case .probe(let kilobits):
             node?.withNode { $0.tree?.padding?.startProbe(kilobits: kilobits, now: now) }
         case .cancelProbe: node?.withNode { $0.tree?.padding?.cancelProbe() }
-        case .cutAtKeyframe: renditions.cutAtKeyframe()
+        case .cutAtKeyframe:
+            node?.withNode { $0.tree?.padding?.cancelProbe() }
+            renditions.cutAtKeyframe()
         case .open:
             ledger?.closeAll(isStopped: true, context: &context)
             try begin(

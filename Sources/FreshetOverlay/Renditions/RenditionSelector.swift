@@ -79,6 +79,8 @@ package struct RenditionSelector {
     private static let penalties = Nanoseconds.seconds(30)...Nanoseconds.seconds(480)
     /// A step up has lasted after so long.
     private static let stableInterval = Nanoseconds.seconds(60)
+    /// A rendition that is out of the site for less has only changed its entry.
+    private static let leftSiteInterval = Nanoseconds.seconds(3)
     /// How long a rendition may be missing from the offers: a new source's begin some seconds after it.
     private static let absenceLimits = (auto: Nanoseconds.seconds(12), fixed: Nanoseconds.seconds(25))
 
@@ -94,6 +96,9 @@ package struct RenditionSelector {
     private var absentSince: Instant?
     /// From then on, a rendition that is in the site may be tried without a probe.
     private var trialDeadline = Instant.zero
+    private var hasProbeFailed = false
+    /// When the next rendition was last in the site.
+    private var inSiteAt = Instant.zero
 
     /// A selector that begins with the source, unless `quality` names another.
     init(_ quality: Quality) {
@@ -116,8 +121,11 @@ package struct RenditionSelector {
             return (fitting ?? lower.last).map { .change(.down($0.rendition, kilobits: kilobits)) }
         }
         guard isDelivering, let higher = offers.last(where: { $0.rendition > current }) else { return nil }
-        // If the rendition has left the site too, this member's own link was not the cause.
-        if now >= probeDeadline, !higher.isInSite { trialDeadline = min(trialDeadline, now) }
+        // If the rendition has left the site too, the uplink was the cause, unless this member's probes still fail.
+        if higher.isInSite { inSiteAt = now }
+        if now >= probeDeadline, now - inSiteAt >= Self.leftSiteInterval, !hasProbeFailed {
+            trialDeadline = min(trialDeadline, now)
+        }
         // A probe across the uplink would need capacity for a second copy, and the step needs none.
         if higher.isInSite, higher.kilobits > 0, !facts.probesInSite, now >= trialDeadline {
             return .change(.up(higher.rendition))
@@ -134,6 +142,8 @@ package struct RenditionSelector {
         // At the same interval as a sibling, every probe would meet that sibling's.
         if outcome == .unanswered { probeInterval.reset() } else { probeInterval.double() }
         probeDeadline = now + probeInterval.value
+        hasProbeFailed = outcome == .failed
+        if hasProbeFailed { trialDeadline = now + penalty.value }
         return nil
     }
 
@@ -163,6 +173,7 @@ package struct RenditionSelector {
     /// The receiver takes the target of `change` from now on.
     mutating func complete(_ change: Change, now: Instant) {
         (current, probed, absentSince) = (change.target, nil, nil)
+        hasProbeFailed = false
         probeInterval.reset()
         probeDeadline = now + probeInterval.value
         trialDeadline = now + penalty.value

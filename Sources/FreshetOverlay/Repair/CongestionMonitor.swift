@@ -44,6 +44,8 @@ package struct CongestionMonitor {
     // Counts of samples, about a second each.
     /// So many bad ones cap repair, and so many others end congestion.
     private static let decisionCount = 2
+    /// After so many unusable ones, a new parent is not waited for.
+    private static let parentTrialCount = 3
     /// So many without loss lift the cap.
     private static let cleanLimit = 5
     /// A steady delay that causes no lasting loss for so long belongs to the route.
@@ -105,8 +107,11 @@ package struct CongestionMonitor {
     var overloadKilobits: Int? {
         // A receiver that has joined behind a full queue sees no delay.
         let isUnusable =
-            isCongested || unusableCount > Self.decisionCount && last.residualPerMille > Self.hiddenQueueLimit
-        return overload.kilobits ?? (isUnusable ? last.kilobits : nil)
+            isCongested && badCount > 0
+            || unusableCount > Self.decisionCount && last.residualPerMille > Self.hiddenQueueLimit
+        // A sample that began below the former parent says nothing of the present path, unless no parent helps.
+        let isCurrent = last.start >= parentChange?.at ?? .zero || unusableCount > Self.parentTrialCount
+        return overload.kilobits ?? (isUnusable && isCurrent ? last.kilobits : nil)
     }
 
     /// What the path carried in the last second, for a person.

@@ -50,6 +50,8 @@ package struct TreePath: ~Copyable {
     private let uplink: UplinkTester
     private let multicastUse: MulticastUse
     private let trustsGroups: Bool
+    /// The member has changed its rendition, so its link has little capacity to spare.
+    private let hasSwitched: Bool
     private var pathChangeCount = 0
     private var offer = MulticastOffer()
     private(set) var session: CoordinatorSession
@@ -68,6 +70,7 @@ package struct TreePath: ~Copyable {
         self.output = output
         latency = configuration.repair.latency
         (multicastUse, trustsGroups) = (configuration.multicast, configuration.trustsGroups)
+        hasSwitched = configuration.node.join.isSwitching
         let isScaled = Rendition.split(tree: configuration.node.join.stream).rendition != .source
         (padding, forwarder.isScaled) = (isScaled ? PaddingExchange(output: output) : nil, isScaled)
         meter = TreeMeter(now: context.now)
@@ -421,7 +424,7 @@ package struct TreePath: ~Copyable {
     private mutating func runRepair(context: inout StageContext) {
         let now = context.now
         guard let due = repair.nextDeadline, due <= now else { return }
-        if node.sharesUplink { repair.limitBursts() }
+        if node.sharesUplink || hasSwitched { repair.limitBursts() }
         repair.advance(to: now)
         if !node.isSource { context.counters[.roundTripNanoseconds] = Int(repair.roundTrip.count) }
         while let answer = repair.nextRepair(pool: context.pool, now: now) {

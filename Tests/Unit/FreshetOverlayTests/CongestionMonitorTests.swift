@@ -47,6 +47,18 @@ struct CongestionMonitorTests {
         #expect(!bench.monitor.throttle.isActive && !bench.monitor.isCongested && !bench.monitor.hasTripped)
     }
 
+    @Test func `loss below a former parent is no reason to step down`() {
+        let bench = Bench()
+        bench.monitor.noteParents(0, now: .zero)
+        bench.run(seconds: 3, residual: 50)
+        #expect(bench.monitor.overloadKilobits != nil)
+        bench.monitor.noteParents(1, now: bench.context.now)
+        for _ in 0..<3 {
+            #expect(bench.monitor.overloadKilobits == nil)
+            bench.run(seconds: 1)
+        }
+    }
+
     @Test("A cap under which more stays lost is lifted, and the loss is not called congestion")
     func capThatHarms() {
         let bench = Bench()

@@ -5,6 +5,22 @@ import Testing
 @testable import FreshetCoordinator
 
 struct SiteRenditionsTests {
+    @Test(arguments: [false, true])
+    func `the link to a single viewer is paced once it has changed its rendition`(
+        isSwitching: Bool
+    ) {
+        let bench = SiteBench()
+        let viewer = bench.join(office: 1) {
+            $0.addresses = [PeerAddress(v4: 0xC633_6401, port: 5004)]
+            $0.isSwitching = isSwitching
+        }
+        let isPaced = bench.sent.contains {
+            guard case .forward(let link) = $0.message else { return false }
+            return link.child == bench.id(viewer) && link.isPaced
+        }
+        #expect(isPaced == isSwitching)
+    }
+
     @Test func `only the entry probes, until the higher rendition is in the site`() throws {
         let scaled = SiteBench()
         let higher = SiteBench()
@@ -24,5 +40,7 @@ struct SiteRenditionsTests {
         #expect(offered().map(\.kilobits) == [0, 0], "a probe would disturb the new entry")
         higher.report([1], times: 2)
         #expect(offered().allSatisfy { $0.kilobits == 1000 && $0.isInSite })
+        higher.coordinator.tree.members[1].starvation.note(0, now: higher.now)
+        #expect(offered().map(\.kilobits) == [0, 0], "a full uplink may be why the new entry starves")
     }
 }

@@ -101,14 +101,14 @@ struct ReceiverStateTests {
         #expect(bench.run(9) == [] && bench.run(30) == [.forward])
     }
 
-    @Test func `behind a shared uplink it forwards after 30 s, even while it is congested`() {
+    @Test func `behind a shared uplink it forwards after 4 s, even while it is congested`() {
         let bench = StateBench()
         _ = bench.trip()
         #expect(bench.run(11) == [.rejoin(.pause)])
         bench.facts.isTreeDelivering = true
         bench.facts.isCongested = true
         bench.facts.sharesUplink = true
-        #expect(bench.run(25) == [] && bench.run(10) == [.forward])
+        #expect(bench.run(2) == [] && bench.run(2) == [.forward])
     }
 
     @Test("A pause ends with the stream only when that is told, however long no coordinator answers")
@@ -213,6 +213,28 @@ struct ReceiverStateTests {
         bench.facts.renditions.probesInSite = false
         #expect(bench.run(10) == [.cancelProbe])
         #expect(bench.run(9.5) == [.cutAtKeyframe])
+    }
+
+    @Test(arguments: [1.0, 10])
+    func `a rendition that comes back into the site is tried at once only after a long absence`(
+        absence: Double
+    ) {
+        let bench = ladder(.auto)
+        _ = bench.overload(2600)
+        bench.facts.renditions.offers?[0].isInSite = true
+        bench.run(5)
+        bench.facts.renditions.offers?[0].isInSite = false
+        bench.run(absence)
+        bench.facts.renditions.offers?[0].isInSite = true
+        #expect(bench.run(1) == (absence > 3 ? [.cutAtKeyframe] : [.cancelProbe]))
+    }
+
+    @Test func `a member whose probe has failed does not follow a neighbour to the higher rendition`() {
+        let bench = ladder(.auto)
+        _ = bench.overload(2600)
+        #expect(bench.probe(.failed) == 4)
+        bench.facts.renditions.offers?[0].isInSite = true
+        #expect(bench.run(25) == [])
     }
 
     @Test("A rendition that is not sent is left for another, or is a failure if the user has named it")
