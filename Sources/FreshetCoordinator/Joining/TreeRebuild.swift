@@ -5,7 +5,11 @@ import FreshetWire
 struct TreeRebuild {
     /// All are taken to be back when none has returned for so long.
     private static let quietInterval = Nanoseconds.seconds(3)
+    /// A parent that its children name may take so long to reconnect.
+    private static let parentTimeout = BackOff.limit + .seconds(1)
 
+    /// Until then the parents that are named are waited for.
+    private var claimDeadline = Instant.zero
     /// The children of parents that are not back yet.
     private var claims: [MemberID: [(child: MemberID, stripe: Int)]] = [:]
 
@@ -22,6 +26,7 @@ struct TreeRebuild {
             if let parent = tree.members.index(of: report.parent), parent != member {
                 Self.restoreLink(of: member, Int(report.stripe), to: parent, in: &tree)
             } else if !isAlone {
+                if claims.isEmpty { claimDeadline = tree.now + Self.parentTimeout }
                 claims[report.parent, default: []].append((tree.members[member].id, Int(report.stripe)))
             }
         }
@@ -46,7 +51,18 @@ struct TreeRebuild {
     }
 
     mutating func advance(in tree: inout TreeModel) {
-        if let deadline = tree.rebuildDeadline, deadline <= tree.now { finish(in: &tree) }
+        guard let deadline = tree.rebuildDeadline, deadline <= tree.now else { return }
+        guard tree.now < claimDeadline, awaitsParent(in: tree) else { return finish(in: &tree) }
+        tree.rebuildDeadline = min(tree.now + .milliseconds(500), claimDeadline)
+    }
+
+    /// True if a member of a site receives from a parent that is not back. Another parent would be a second copy.
+    private func awaitsParent(in tree: borrowing TreeModel) -> Bool {
+        claims.values.joined().contains { claim in
+            guard let child = tree.members.index(of: claim.child) else { return false }
+            return tree.uplinkSite(of: child) != nil && tree.forest.parent(child, claim.stripe) == nil
+                && !tree.isStarving(child, claim.stripe)
+        }
     }
 
     /// Gives every member the parents and backups that it lacks.

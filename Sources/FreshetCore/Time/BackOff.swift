@@ -2,7 +2,7 @@
 /// lost the same coordinator do not come back at the same moment.
 package struct BackOff: Sendable {
     /// The longest wait.
-    static let limit = Nanoseconds.seconds(8)
+    package static let limit = Nanoseconds.seconds(8)
     /// The longest first wait.
     private let base: Nanoseconds
     /// Tries since it worked.

@@ -18,4 +18,19 @@ struct TreeRebuildTests {
         rebuild.advance(in: &bench.tree)
         #expect([1, 2].map(bench.parent) == [2, 0])
     }
+
+    @Test func `a member of a site gets no second feed while its parent may still reconnect`() {
+        let bench = SiteBench()
+        var report = StripeReport()
+        report.parent = MemberID(77)
+        TreeRebuild.extend(in: &bench.coordinator.tree)
+        let member = bench.join(office: 1) {
+            $0.resuming = MemberID(78)
+            $0.stripeReports = [report]
+        }
+        bench.pass(8_000)
+        #expect(bench.parent(member) == nil)
+        bench.pass(1_500)
+        #expect(bench.parent(member) == 0)
+    }
 }
