@@ -62,7 +62,10 @@ final class IslandBridge {
             let last = lastHeard.flatMap { now - $0.at < IslandBridge.resumeTimeout ? $0.sequence : nil }
             firstWanted = last.map { $0 &+ 1 } ?? live
         }
-        replay.begin(0, StripeSet(0), from: resumes ? min(firstWithheld, live) : firstWanted, now: now)
+        // Before a run's first packet, the history holds the run before.
+        if live != .min {
+            replay.begin(0, StripeSet(0), from: resumes ? min(firstWithheld, live) : firstWanted, now: now)
+        }
         (isSending, firstWithheld, lastHeard) = (true, .max, nil)
     }
 
