@@ -28,11 +28,17 @@ struct SweepUplinks {
     /// For each site, for how many inspections it has been overloaded; and the most that any site has been.
     private var overloadCounts: [Int]
     private(set) var longestOverloadCount = 0
+    /// For each site, for how many inspections in a row it has been sent the stream.
+    private var fedCounts: [Int]
+    /// The links cannot serve all sites, so one may get the stream and its history at any time.
+    private let hasShortage: Bool
 
     init(_ plan: SweepPlan) {
         self.plan = plan
         counts = plan.sites.map { _ in [Count()] }
         overloadCounts = plan.sites.map { _ in 0 }
+        fedCounts = overloadCounts
+        hasShortage = SweepShortage(plan) != nil
     }
 
     /// `datagram` is offered to the link into `segment`.
@@ -70,6 +76,8 @@ struct SweepUplinks {
     /// in a tree; one that is alone in its site shares no link. `forwarders` are those of them that have slots.
     mutating func inspect(members: [Int32], forwarders: [Int32], isFinal: Bool) -> String? {
         for (index, site) in plan.sites.enumerated() {
+            fedCounts[index] = counts[index].last?.originals == 0 ? 0 : fedCounts[index] + 1
+            let isSettled = isFinal && (!hasShortage || fedCounts[index] >= 2 * Self.windowCount)
             if !isFinal, members.count(where: { plan.segment(of: $0) == index + 1 }) < 2 {
                 counts[index] = []
             }
@@ -79,12 +87,12 @@ struct SweepUplinks {
                 return "the \(site.name) has been offered more than its uplink carries for \(limit / 2) s"
             }
             let percent =
-                counts[index].reduce(0) { $0 + (isFinal ? $1.all : $1.originals) } * 100
+                counts[index].reduce(0) { $0 + (isSettled ? $1.all : $1.originals) } * 100
                 / (Self.packetsPerWindow + plan.video.excessCount)
             counts[index] = counts[index].suffix(Self.windowCount - 1) + [Count()]
             let faultPercent = min(
                 max(site.uplinkPercent ?? 0, Self.faultPercents.lowerBound), Self.faultPercents.upperBound)
-            if site.takesOneCopy, percent > (isFinal ? Self.finalPercent : faultPercent) {
+            if site.takesOneCopy, percent > (isSettled ? Self.finalPercent : faultPercent) {
                 return "\(percent) % of the stream enters the \(site.name)"
             }
         }
