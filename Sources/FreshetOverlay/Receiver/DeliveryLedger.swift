@@ -14,13 +14,10 @@ struct DeliveryLedger {
         var headDeadline: Instant?
         var isHeadCounted = false
         var index: UInt32 = 0
-        /// The highest packet but one.
-        var secondHighest = Int64.min
-        /// The reorder buffer drops a single packet far ahead if a lower one follows within the latency.
-        var isHighestDropped = false
+        var kept = KeptHighest(first: .min)
 
         /// The highest packet that the reorder buffer keeps.
-        var last: Int64 { isHighestDropped && secondHighest >= lowest ? secondHighest : highest }
+        var last: Int64 { kept.number }
     }
 
     /// Runs that are remembered before and after their turn.
@@ -104,10 +101,9 @@ struct DeliveryLedger {
         if packet.info.ssrc != current.state.epoch || number <= current.highest {
             guard admitOther(packet.info, context: &context) else { return false }
         } else {
-            current.secondHighest = current.highest
-            current.isHighestDropped = false
             (current.highest, current.lastAt) = (number, context.now)
         }
+        current.kept.note(number, latency: latency, now: context.now)
         packet.info.epoch = current.index
         packet.info.hasSettledEpoch = true
         return true
@@ -119,11 +115,6 @@ struct DeliveryLedger {
         guard info.ssrc == current.state.epoch else { return open(info, context: &context) }
         // After such a silence, all gaps have been given up.
         if now - current.lastAt > latency + DeliveryLedger.stopSilence { return false }
-        if number > current.secondHighest, number < current.highest {
-            current.secondHighest = number
-            let isSuspect = number &+ SequenceJump.limit < current.highest && now - current.lastAt < latency
-            if isSuspect { current.isHighestDropped = true }
-        }
         guard number < current.lowest else { return true }
         guard now < current.headDeadline ?? now else { return false }
         current.lowest = number
@@ -138,6 +129,7 @@ struct DeliveryLedger {
         current =
             index == nil ? Run(state: RunState(epoch: info.ssrc), lastAt: context.now) : coming.removeFirst()
         (current.lowest, current.highest) = (info.extendedSequence, info.extendedSequence)
+        current.kept = KeptHighest(first: info.extendedSequence)
         // Just before the reorder buffer gives the first packet out.
         (current.lastAt, current.headDeadline) = (context.now, info.arrival + latency * 15 / 16)
         current.index = nextEpoch
