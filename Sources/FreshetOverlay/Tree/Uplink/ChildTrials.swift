@@ -51,6 +51,10 @@ struct ChildTrials {
     private static let recoveryIntervals = (
         burst: Nanoseconds.milliseconds(500), failure: Nanoseconds.seconds(2)
     )
+    /// A source's full uplink still passes some probes, so nothing is judged after so many rounds without any answer.
+    private static let silentRounds = 5...250
+    /// So many are an outage, whose retransmissions will fill the uplink.
+    private static let outageRoundCount = 12
 
     /// A source does not drop a child for that child's own loss, since there is no better parent.
     private let isSource: Bool
@@ -60,6 +64,8 @@ struct ChildTrials {
     private var recoveryDeadline = Instant.zero
     /// When the trials began, or the uplink was last found free of a queue.
     private var clearAt = Instant.zero
+    /// The rounds of probes since the last answer; `nil` before the first.
+    private var silentRoundCount: Int?
 
     init(isSource: Bool) { self.isSource = isSource }
 
@@ -97,6 +103,11 @@ struct ChildTrials {
 
     /// Calls `send` for each witness, which returns the nonce of the probe that it has sent.
     mutating func probe(now: Instant, _ send: (MemberID) -> UInt64?) {
+        silentRoundCount? += 1
+        if isSource, let count = silentRoundCount, Self.silentRounds.contains(count) {
+            let interval = count < Self.outageRoundCount ? Self.interval * 2 : Self.recoveryIntervals.failure
+            recoveryDeadline = max(recoveryDeadline, now + interval)
+        }
         for index in witnesses.indices {
             if let nonce = send(witnesses[index].member) { witnesses[index].queue.noteSent(nonce, now: now) }
         }
@@ -104,7 +115,9 @@ struct ChildTrials {
 
     /// False if `nonce` is not that of a probe.
     mutating func noteAnswer(_ nonce: UInt64, arrival: Instant) -> Bool {
-        witnesses.indices.contains { witnesses[$0].queue.noteAnswer(nonce, arrival: arrival) }
+        let isKnown = witnesses.indices.contains { witnesses[$0].queue.noteAnswer(nonce, arrival: arrival) }
+        if isKnown { silentRoundCount = 0 }
+        return isKnown
     }
 
     /// Judges the last ``interval``, in which the stream has flowed. `sample` is `nil` for a member that has no slot.

@@ -17,7 +17,9 @@ struct QueueProbe {
     init(initialDelay: Nanoseconds = .zero) { self.initialDelay = initialDelay }
 
     mutating func noteSent(_ nonce: UInt64, now: Instant) {
-        if pending.count < Self.pendingLimit { pending.append((nonce, now)) }
+        // The oldest gives the delay, and the newest show the end of an outage.
+        if pending.count == Self.pendingLimit { pending.remove(at: 1) }
+        pending.append((nonce, now))
     }
 
     /// False if `nonce` is not that of a pending probe. Earlier probes count as lost.

@@ -52,6 +52,13 @@ struct ChildTrialsTests {
         #expect(fast < 400 && fast < slow && slow < 1000)
     }
 
+    @Test(arguments: [1000, 4000] as [Int64]) func `an outage of the source's link fails no trial`(
+        duration: Int64
+    ) {
+        let result = run(delay: { (1000..<1000 + duration).contains($1) ? 60_000 : 0 })
+        #expect(result.passedAt != nil && result.failedAt == nil)
+    }
+
     @Test func `a queue that a token bucket has hidden fails a child that has passed`() {
         let result = run(delay: { min(100, max(0, $1 - 6000)) })
         #expect(result.passedAt != nil && result.failedAt != nil && result.provenAt == nil)
