@@ -229,6 +229,13 @@ struct ReceiverStateTests {
         #expect(bench.run(1) == (absence > 3 ? [.cutAtKeyframe] : [.cancelProbe]))
     }
 
+    @Test func `a path that carries more than the mean rate is left only if packets stay lost`() {
+        let bench = ladder(.auto)
+        #expect(bench.overload(4200) == [])
+        bench.facts.renditions.isCongested = true
+        #expect(bench.overload(4200) == [.change(.down(middle, kilobits: 4200)), .open(0)])
+    }
+
     @Test func `a member whose probe has failed does not follow a neighbour to the higher rendition`() {
         let bench = ladder(.auto)
         _ = bench.overload(2600)
