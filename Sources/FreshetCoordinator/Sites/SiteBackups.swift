@@ -69,9 +69,9 @@ enum SiteBackups {
         let former = tree.members.index(of: tree.sites[site].successors[stripe])
         let best = children.reversed().cheapest { child in
             // A member whose own link is slow would fail over to its backups outside again and again.
-            guard tree.isDelivering(child, stripe), !tree.members[child].health.isWithdrawn else {
-                return nil
-            }
+            guard tree.isDelivering(child, stripe), !tree.members[child].health.isWithdrawn,
+                !SiteEntries.wasReplaced(child, in: tree)
+            else { return nil }
             return (tree.members[child].slots.limit > 0 ? 0 : 4) + (tree.members[child].health.isWell ? 0 : 2)
                 + (child == former ? 0 : 1)
         }

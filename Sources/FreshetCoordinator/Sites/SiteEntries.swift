@@ -22,6 +22,11 @@ enum SiteEntries {
         }
     }
 
+    /// True if `member` has lately lost its place as the entry, since its own link may be slow.
+    static func wasReplaced(_ member: Int, in tree: borrowing TreeModel) -> Bool {
+        tree.members[member].site.replacedAt.isWithin(replacementInterval, before: tree.now)
+    }
+
     /// An entry that has lost its slots still feeds the site if the moves of its children have failed.
     private static func replaceEntryWithoutSlots(
         _ site: Int, _ stripe: Int, _ swaps: inout SwapSchedule, in tree: inout TreeModel
@@ -79,6 +84,8 @@ enum SiteEntries {
             tree.members[entry].coldBackupsGiven = nil
             Signalling.release(entry, from: former, in: &tree)
             Placement.completeMove(entry, stripe, in: &tree)
+            // On a slow link, the handshake may get through only once the old feed stops.
+            if wasReplaced(entry, in: tree) { Signalling.stop(stripe, to: entry, from: former, in: &tree) }
             hasSucceeded = true
         }
         return hasSucceeded
@@ -92,7 +99,7 @@ enum SiteEntries {
             !tree.members[entry].health.isWell, tree.isSuspended(entry),
             tree.members[entry].ping.deadline != nil,
             complaintAt.isWithin(tree.configuration.complaintInterval, before: tree.now),
-            tree.members[entry].site.replacedAt.isWithin(replacementInterval, before: tree.now),
+            wasReplaced(entry, in: tree),
         ]
         return Int64(drawbacks.count { $0 }) << 32 - Int64(tree.forest.branch(of: entry, stripe).count)
     }

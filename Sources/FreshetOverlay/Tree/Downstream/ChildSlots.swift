@@ -4,6 +4,9 @@ import FreshetWire
 /// A parent's child slots, one per child and stripe. A full parent may admit a child before the one that it replaces has
 /// left. That overlap stays within ``ChildOverlap``, whatever the coordinator says meanwhile.
 struct ChildSlots {
+    /// A child has completed or given up its move within this time.
+    private static let revocationInterval = Nanoseconds.seconds(2)
+
     var limit = 0
     private(set) var usedCount = 0
 
@@ -53,6 +56,10 @@ struct ChildSlots {
         guard let down = state.links[link]?.down, state.links[link]?.member == message.child else { return }
         state.links.entries[link]?.down?.leaving = down.stripes.subtracting(message.stripes)
         state.links.entries[link]?.down?.isGone = message.isGone
+        let earlier = state.now < down.revoked.deadline ? down.revoked.stripes : []
+        let revoked = earlier.union(message.stoppedStripes).subtracting(
+            message.stripes.union(message.backupStripes))
+        state.links.entries[link]?.down?.revoked = (revoked, state.now + Self.revocationInterval)
         release(message.stoppedStripes, of: link, in: &state)
     }
 

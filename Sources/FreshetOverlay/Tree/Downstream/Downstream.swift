@@ -122,9 +122,11 @@ struct Downstream {
 
     /// Starts sending `stripes`. The child's other stripes stay, so a repeated request takes nothing away.
     private mutating func accept(
-        _ stripes: StripeSet, on link: Int, nonce: UInt64, from start: Int64?, in state: inout TreeNodeState
+        _ requested: StripeSet, on link: Int, nonce: UInt64, from start: Int64?, in state: inout TreeNodeState
     ) {
         guard let down = state.links[link]?.down else { return }
+        let stripes =
+            state.now < down.revoked.deadline ? requested.subtracting(down.revoked.stripes) : requested
         let (added, started) = (stripes.subtracting(down.stripes), stripes.subtracting(down.fed))
         slots.take(added, for: link, in: &state)
         state.links.entries[link]?.down?.parked.subtract(stripes)

@@ -58,6 +58,9 @@ struct DownLink {
     var isGone = false
     /// When the `leaving` stripes stop, because another child has their slots already.
     var stopDeadline: Instant?
+    /// The stripes that the coordinator has taken away. A request that the child repeats does not start them again before
+    /// the deadline, unless it has a new admission token.
+    var revoked: (stripes: StripeSet, deadline: Instant) = ([], .zero)
     var heardAt: Instant
     var budget = ChildBudget()
 
@@ -67,6 +70,7 @@ struct DownLink {
         guard let former else { return }
         (stripes, parked, leaving) = (former.stripes, former.parked, former.leaving)
         (borrowed, stopDeadline) = (former.borrowed, former.stopDeadline)
+        if admissionToken.serial == former.admissionToken.serial { revoked = former.revoked }
         // Only its budget gives a slow child its FEC stripe back.
         budget = former.budget
     }

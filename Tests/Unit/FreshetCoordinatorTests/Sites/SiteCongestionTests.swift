@@ -31,7 +31,7 @@ struct SiteCongestionTests {
         bench.report(1...8, times: 6) {
             if bench.coordinator.tree.forest.isAtOrAbove(1, of: $0, 0) { congest(&$1) }
         }
-        #expect(!(2...8).map(bench.parent).contains(1))
+        #expect(!(2...8).map(bench.parent).contains(1) && !bench.backups(1).contains(0))
         #expect(bench.copies == [100] && !bench.coordinator.sites[0].isCongested)
     }
 

@@ -18,6 +18,21 @@ import Testing
         }
     }
 
+    @Test func `a repeated request does not restart a stripe that the coordinator has stopped`() {
+        var state = state()
+        var downstream = downstreamWithChild(in: &state)
+        var message = ForwardMessage(
+            child: MemberID(5), address: Self.address(5), inside: nil, stripes: [], backupStripes: [],
+            isGone: false)
+        message.stoppedStripes = StripeSet(0)
+        downstream.note(message, for: 0, in: &state)
+        for (time, isFed) in [(Int64(100), false), (2_100, true)] {
+            state.now = at(time)
+            _ = downstream.subscribe(request(5), from: Self.address(5), in: &state)
+            #expect(state.links[0]?.down?.fed.has(0) == isFed)
+        }
+    }
+
     @Test func `a slow child loses its FEC stripe first, and is reported next`() {
         var state = state(hasFEC: true)
         var downstream = downstreamWithChild(in: &state)
