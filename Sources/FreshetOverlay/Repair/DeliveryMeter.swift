@@ -14,7 +14,7 @@ struct DeliveryMeter {
         var originalCount = 0
         var duration = Nanoseconds.zero
         var start = Instant.zero
-        /// The stream paused meanwhile: an outage, or a host that stalled.
+        /// The stream paused meanwhile, in an outage or a stall. Or a stripe was catching up, and its packets only seem lost.
         var isDisturbed = false
 
         /// Packets of 1000 that stayed lost. A single one counts for nothing.
@@ -49,6 +49,8 @@ struct DeliveryMeter {
     /// The numbers above `low` up to `highest`.
     private var open = Sample()
     private var low: Int64 = 0
+    /// The packets that have come since the open sample began, whatever their numbers.
+    private var arrivalCount = 0
     private(set) var highest: Int64?
     private var lastProgress = Instant.zero
     /// The numbers right before, while retransmissions of them are awaited.
@@ -69,6 +71,7 @@ struct DeliveryMeter {
         guard let former = highest, (number &- former).magnitude < DeliveryMeter.jumpLimit else {
             (highest, low, lastProgress, closed) = (number, number, arrival, nil)
             open = Sample(start: arrival)
+            arrivalCount = 0
             return nil
         }
         if number > former {
@@ -78,6 +81,7 @@ struct DeliveryMeter {
             }
             (highest, lastProgress) = (number, arrival)
         }
+        arrivalCount &+= 1
         if number > low {
             open.add(byteCount, isOriginal: isOriginal)
         } else if let count = closed?.expectedCount, number > low &- Int64(count) {
@@ -93,6 +97,8 @@ struct DeliveryMeter {
         guard let highest, highest &- low >= DeliveryMeter.leastCount else { return }
         open.expectedCount = Int(highest &- low)
         open.duration = now - open.start
+        let isCatchingUp = exchange(&arrivalCount, with: 0) * 100 > open.expectedCount * 105
+        if isCatchingUp, open.receivedCount * 10 < open.expectedCount * 9 { open.isDisturbed = true }
         closed = open
         open = Sample(start: now)
         low = highest
@@ -101,6 +107,7 @@ struct DeliveryMeter {
     /// The packets `run` came in order, right after the highest.
     mutating func pass(_ run: ClosedRange<Int64>, byteCount: Int, lastArrival: Instant) {
         guard highest != nil else { return }
+        arrivalCount += run.count
         open.receivedCount += run.count
         open.originalCount += run.count
         open.byteCount += run.count * byteCount

@@ -59,6 +59,25 @@ struct CongestionMonitorTests {
         }
     }
 
+    @Test func `a stripe that catches up is no congestion`() {
+        let bench = Bench()
+        var lagging: Int64 = 1
+        for number in stride(from: Int64(1000), to: 1500, by: 2) {
+            var numbers = [number, lagging + 400]
+            if number % 8 == 0 { numbers.append(lagging + 402) }
+            lagging += 2 * Int64(numbers.count - 1)
+            for sequence in numbers {
+                var info = PacketInfo()
+                info.extendedSequence = sequence
+                info.rtpTimestamp = UInt32(sequence * 900)
+                info.arrival = .zero + .milliseconds(number * 10)
+                bench.context.now = info.arrival
+                _ = bench.monitor.note(info, byteCount: 1250, context: &bench.context)
+            }
+        }
+        #expect(!bench.monitor.isCongested && bench.monitor.overloadKilobits == nil)
+    }
+
     @Test("A cap under which more stays lost is lifted, and the loss is not called congestion")
     func capThatHarms() {
         let bench = Bench()
