@@ -31,7 +31,11 @@ package struct RenditionLadder {
         if isNews(current, now: now) {
             (offers, rateDeadline) = (current, now + RenditionLadder.rateInterval)
         }
+        let scaledSites = Set(
+            trees.filter { $0.rendition != .source }.flatMap { SiteRenditions.sites(of: $0.coordinator.tree) }
+        )
         for tree in trees {
+            tree.coordinator.tree.sites.withScaledCopy = scaledSites
             tree.coordinator.offer(tree.rendition == .source && offers.count == 1 ? [] : offers, now: now)
             guard let next = offers.last(where: { $0.rendition > tree.rendition }),
                 let higher = trees.first(where: { $0.rendition == next.rendition })

@@ -195,8 +195,8 @@ enum Signalling {
         return message
     }
 
-    /// True if the link crosses the uplink of a site, of a network in which more members are likely, or of a member that has
-    /// changed its rendition.
+    /// True if the link crosses the uplink of a site, of a network in which more members are likely, or of a member or a
+    /// network that has needed a lower rendition.
     private static func needsPacing(from parent: Int, to child: Int, in tree: borrowing TreeModel) -> Bool {
         // A member that is treated as a single viewer is still behind the same uplink.
         if tree.members[parent].site.id == tree.members[child].site.id { return false }
@@ -206,6 +206,6 @@ enum Signalling {
         if isAdded, !tree.members[child].trial.stripes.isEmpty { return true }
         if tree.members[child].site.separation?.cause == .unreachable { return true }
         guard let id = tree.members[child].site.id else { return false }
-        return !id.isPublic && !tree.sites.ofSource.contains(id)
+        return tree.sites.withScaledCopy.contains(id) || !id.isPublic && !tree.sites.ofSource.contains(id)
     }
 }

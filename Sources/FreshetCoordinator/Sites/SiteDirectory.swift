@@ -35,6 +35,8 @@ struct SiteDirectory {
 
     /// The sites that the source is in, each once. They have no uplink.
     var ofSource: [SiteID] = []
+    /// The sites that receive a scaled rendition, by any of the stream's trees.
+    var withScaledCopy: Set<SiteID> = []
     /// For a default site, the name that one of its members has given.
     private var names: [SiteID: SiteID] = [:]
     /// How many members share an uplink.

@@ -22,6 +22,13 @@ enum SiteRenditions: Sendable {
         if self == .awaitsEntry || self == .onTrial { offers[next].kilobits = 0 }
     }
 
+    /// The sites outside the source's in which `tree` has members.
+    static func sites(of tree: borrowing TreeModel) -> [SiteID] {
+        tree.members.indices.compactMap {
+            tree.members[$0].connection != nil && tree.isRemote($0) ? tree.members[$0].site.id : nil
+        }
+    }
+
     /// Tells the members of `tree` of a change. `higher` is the tree of the next rendition.
     static func update(_ tree: inout TreeModel, below higher: borrowing TreeModel) {
         for member in tree.members.indices where tree.members[member].connection != nil {

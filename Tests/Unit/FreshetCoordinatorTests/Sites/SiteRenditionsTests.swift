@@ -5,20 +5,24 @@ import Testing
 @testable import FreshetCoordinator
 
 struct SiteRenditionsTests {
-    @Test(arguments: [false, true])
-    func `the link to a single viewer is paced once it has changed its rendition`(
-        isSwitching: Bool
+    @Test(arguments: [false, true], [false, true])
+    func `the link to a single viewer is paced once it or a neighbour has stepped down`(
+        isSwitching: Bool, hasScaledNeighbour: Bool
     ) {
+        let addresses = [PeerAddress(v4: 0xC633_6401, port: 5004)]
+        let scaled = SiteBench()
+        if hasScaledNeighbour { scaled.join(office: 1) { $0.addresses = addresses } }
         let bench = SiteBench()
+        bench.coordinator.tree.sites.withScaledCopy = Set(SiteRenditions.sites(of: scaled.coordinator.tree))
         let viewer = bench.join(office: 1) {
-            $0.addresses = [PeerAddress(v4: 0xC633_6401, port: 5004)]
+            $0.addresses = addresses
             $0.isSwitching = isSwitching
         }
         let isPaced = bench.sent.contains {
             guard case .forward(let link) = $0.message else { return false }
             return link.child == bench.id(viewer) && link.isPaced
         }
-        #expect(isPaced == isSwitching)
+        #expect(isPaced == (isSwitching || hasScaledNeighbour))
     }
 
     @Test func `only the entry probes, until the higher rendition is in the site`() throws {
