@@ -14,6 +14,7 @@ struct QueueDelay {
     private static let limit = Nanoseconds.seconds(5)
     /// A queue grows with each packet. So much more delay from one packet to the next is a pause of the stream.
     private static let pauseStep = Nanoseconds.milliseconds(100)
+    private static let drainingCount = 2
 
     /// True when the stream paused in the last interval, as it does when its source stalls.
     private(set) var hasPaused = false
@@ -22,6 +23,8 @@ struct QueueDelay {
     /// Keeps the minimum from rising, so that a queue that stands for minutes stays visible.
     var holdsMinimum = false
     private var minimum: Int64?
+    /// The intervals in a row in which the delay has fallen.
+    private var fallCount = 0
     private var least = Int64.max
     private var lastOffset: Int64 = 0
     private var largestStep: Int64 = 0
@@ -29,8 +32,8 @@ struct QueueDelay {
     private var ticks: Int64 = 0
     private var lastTimestamp: UInt32 = 0
 
-    /// True when the delay is at least ``threshold``.
-    var isStanding: Bool { delay >= QueueDelay.threshold }
+    /// True when the delay is at least ``threshold``. One that keeps falling is the lag of a replay, or a queue that drains.
+    var isStanding: Bool { delay >= QueueDelay.threshold && fallCount < QueueDelay.drainingCount }
 
     /// A first transmission came with `timestamp` of the 90 kHz clock; true when ``delay`` has a new value.
     @inline(__always)
@@ -49,7 +52,8 @@ struct QueueDelay {
     private mutating func closeInterval(at now: Instant) {
         var base = min(minimum.map { $0 &+ (holdsMinimum ? 0 : QueueDelay.drift.count) } ?? least, least)
         if !(0...QueueDelay.limit.count).contains(least &- base) { base = least }
-        delay = Nanoseconds(least &- base)
+        let former = exchange(&delay, with: Nanoseconds(least &- base))
+        fallCount = former - delay >= QueueDelay.threshold ? fallCount + 1 : 0
         hasPaused = largestStep >= QueueDelay.pauseStep.count
         largestStep = 0
         minimum = base

@@ -15,8 +15,8 @@ struct CongestionMonitorTests {
         }
 
         /// Of 100 packets, `loss` are lost at first and `residual` for good; the others wait `queue` milliseconds.
-        func run(seconds: Int, queue: Int64 = 0, loss: Int64 = 0, residual: Int64 = 0) {
-            for _ in 0..<seconds * 100 {
+        func run(seconds: Int = 0, packets: Int = 0, queue: Int64 = 0, loss: Int64 = 0, residual: Int64 = 0) {
+            for _ in 0..<seconds * 100 + packets {
                 number += 1
                 let draw = number * 37 % 100
                 if draw < residual { continue }
@@ -76,6 +76,15 @@ struct CongestionMonitorTests {
             }
         }
         #expect(!bench.monitor.isCongested && bench.monitor.overloadKilobits == nil)
+    }
+
+    @Test func `a delay that keeps falling does not limit repair`() {
+        let bench = Bench()
+        bench.run(seconds: 2)
+        for lag in stride(from: Int64(1000), to: 600, by: -2) { bench.run(packets: 1, queue: lag) }
+        #expect(!bench.monitor.throttle.isActive)
+        bench.run(seconds: 1, queue: 600)
+        #expect(bench.monitor.throttle.isActive)
     }
 
     @Test("A cap under which more stays lost is lifted, and the loss is not called congestion")
