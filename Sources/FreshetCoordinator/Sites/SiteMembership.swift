@@ -10,6 +10,7 @@ enum SiteMembership {
     private static let distantLimit = 3
     /// A failure sooner than this after an assignment is a refusal, so the parent has answered.
     static let answerTimeout = Nanoseconds.milliseconds(250)
+    private static let starvationTimeout = Nanoseconds.seconds(2)
     /// A member that has had a working link in its site is separated only when its failures last so long.
     private static let failureTimeout = Nanoseconds.seconds(20)
 
@@ -136,7 +137,9 @@ enum SiteMembership {
             tree.members[parent].site.isSubscribed
         else { return }
         let assignedAt = tree.members[member].moves.movedAt ?? tree.members[member].joined
-        guard tree.now - assignedAt >= answerTimeout else { return }
+        // With several stripes, each request for a parent renews the assignment, and none may seem old enough.
+        let starved = tree.members[member].starvation.duration(on: stripe, now: tree.now) ?? .zero
+        guard tree.now - assignedAt >= answerTimeout || starved >= starvationTimeout else { return }
         let since = tree.members[member].site.failingSince ?? tree.now
         tree.members[member].site.failingSince = since
         guard !tree.members[member].site.hasPeered || tree.now - since >= failureTimeout else { return }

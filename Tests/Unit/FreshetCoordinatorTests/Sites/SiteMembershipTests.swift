@@ -22,6 +22,18 @@ struct SiteMembershipTests {
         #expect(bench.parent(neighbour) == 1 && bench.copies == [100])
     }
 
+    @Test func `an unreachable site is noticed although several stripes ask for a parent in turn`() {
+        let bench = SiteBench(stripes: 2)
+        bench.fill(2)
+        bench.report([1])
+        for turn in 0..<16 {
+            bench.coordinator.tree.members[2].moves.movedAt = bench.now - .milliseconds(160)
+            bench.send(.starving(StarvingMessage(stripes: StripeSet(turn % 2), parent: .none)), from: 2)
+            bench.pass(160)
+        }
+        #expect(bench.parent(2) == 0)
+    }
+
     @Test func `a member that cannot reach its site gets a parent outside, and is tried again`() {
         let bench = SiteBench()
         bench.fill(2)
