@@ -204,10 +204,14 @@ struct SweepPlan {
         host < SweepPlan.firstViewer ? nil : sites[Int(segment(of: host)) - 1]
     }
 
-    /// The `--children` of a source. Isolated viewers cannot forward to each other, so each needs a slot.
+    /// The `--children` of a source. Isolated viewers cannot forward to each other, so each needs a slot. So does each
+    /// home, if all who forward are behind a symmetric NAT.
     var sourceChildCount: Int? {
         if case .children(let count)? = branches?.supply { return count }
-        return branches == nil ? 3 + (0..<Int32(hostCount)).count { site(of: $0)?.kind == .isolated } : nil
+        guard branches == nil else { return nil }
+        let kinds = viewers.indices.map { site(of: SweepPlan.firstViewer + Int32($0))?.kind }
+        let hasExporter = zip(viewers, kinds).contains { $0.childCount != 0 && $1 != .symmetricNAT }
+        return 3 + kinds.count { $0 == .isolated || $0 == .homes && !hasExporter }
     }
 
     /// The coordinator has reflectors.
