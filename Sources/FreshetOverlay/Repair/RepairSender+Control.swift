@@ -20,6 +20,7 @@ extension RepairSender {
         let peerIndex = peerIndex(of: peer, now)
         peers[peerIndex].isParked = isParked
         peers[peerIndex].pacer.packetInterval = pacing.interval.map { min($0, Nanoseconds(meanInterval)) }
+        peers[peerIndex].pacer.crossesUplink = pacing.crossesUplink
         peers[peerIndex].pacer.noteReplay(of: pacing.backlog, now: now)
         while let packet = packets.next() {
             if let request = RepairRequest(packet) {

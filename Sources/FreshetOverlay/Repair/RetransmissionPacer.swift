@@ -12,10 +12,11 @@ struct ReplayBacklog: Sendable {
     }
 }
 
-/// What limits the retransmissions to a peer behind a shared uplink.
+/// What limits the retransmissions to a child.
 struct LinkPacing: Sendable {
-    /// The time between two packets of the stream.
+    /// The time between two packets of the stream; `nil` for no limit.
     var interval: Nanoseconds?
+    var crossesUplink = true
     var backlog: ReplayBacklog?
 }
 
@@ -27,16 +28,18 @@ extension StripeSet {
 }
 
 /// Limits the retransmissions that cross a site's uplink to half the stream's rate, beside a replay and once the uplink
-/// has dropped some. It goes by time and not by the media sent, so that the end of a stream is repaired too.
+/// has dropped some. Any other child is limited to the stream's rate while many are lost. It goes by time and not by the
+/// media sent, so that the end of a stream is repaired too.
 struct RetransmissionPacer: Sendable {
     /// So many lost retransmissions within a second start the limit, which then holds for the interval.
-    private static let lossLimit = 4
-    private static let holdInterval = Nanoseconds.seconds(10)
+    private static let uplinkRule = (lossLimit: 4, holdInterval: Nanoseconds.seconds(10))
+    private static let otherRule = (lossLimit: 32, holdInterval: Nanoseconds.seconds(2))
     private static let replayInterval = Nanoseconds.seconds(1)
     private static let burstInterval = Nanoseconds.milliseconds(100)
 
-    /// The time between two packets of the stream; `nil` where no uplink is crossed.
+    /// The time between two packets of the stream; `nil` for no limit.
     var packetInterval: Nanoseconds?
+    var crossesUplink = true
     /// These packets need no retransmission, which would only delay their replay.
     private(set) var backlog: ReplayBacklog?
     /// The last retransmissions. A full queue drops the end of a burst.
@@ -58,7 +61,8 @@ struct RetransmissionPacer: Sendable {
         guard let packetInterval else { return }
         recent[Int(sequence & 15)] = (sequence, now)
         guard now < limitDeadline else { return }
-        tokenDeadline = max(tokenDeadline, now - Self.burstInterval) + packetInterval * 2
+        tokenDeadline =
+            max(tokenDeadline, now - Self.burstInterval) + packetInterval * (crossesUplink ? 2 : 1)
     }
 
     /// A NACK for `sequence` has come. One that has crossed the retransmission shows no loss.
@@ -67,6 +71,7 @@ struct RetransmissionPacer: Sendable {
         guard last.sequence == sequence, now - last.sentAt > roundTrip + .milliseconds(20) else { return }
         if now - losses.since > .seconds(1) { losses = (0, now) }
         losses.count += 1
-        if losses.count >= Self.lossLimit { limitDeadline = now + Self.holdInterval }
+        let rule = crossesUplink ? Self.uplinkRule : Self.otherRule
+        if losses.count >= rule.lossLimit { limitDeadline = now + rule.holdInterval }
     }
 }

@@ -24,22 +24,20 @@ struct TreeForwarder {
     var isScaled = false
     /// For each child that the coordinator has announced, whether its link crosses a site's uplink. A child that has
     /// been removed may come back before the coordinator knows.
-    private var isPaced: [MemberID: Bool] = [:]
+    private var pacedChildren: [MemberID: Bool] = [:]
     /// The children that have waited for a parent since the stream began, and have not been served yet.
     private var waited: Set<MemberID> = []
 
     /// The coordinator announces or withdraws a child.
     mutating func note(_ message: ForwardMessage) {
-        if isPaced.count >= TreeForwarder.pacedLimit { isPaced.removeAll() }
+        if pacedChildren.count >= TreeForwarder.pacedLimit { pacedChildren.removeAll() }
         if waited.count >= TreeForwarder.pacedLimit { waited.removeAll() }
         if message.hasWaited, !message.stripes.isEmpty { waited.insert(message.child) }
-        if message.isPaced || !message.stripes.isEmpty { isPaced[message.child] = message.isPaced }
+        if message.isPaced || !message.stripes.isEmpty { pacedChildren[message.child] = message.isPaced }
     }
 
-    /// The stream's packet interval, if the link to `child` is paced.
-    func pacingInterval(for child: MemberID) -> Nanoseconds? {
-        isPaced[child] == true ? replay.packetInterval : nil
-    }
+    /// True if the link to `child` crosses a site's uplink.
+    func isPaced(_ child: MemberID) -> Bool { pacedChildren[child] == true }
 
     /// The pace of the child on `link`, and the packets that it has yet to be sent.
     func pacing(of link: Int, _ node: borrowing TreeNode) -> LinkPacing {
@@ -47,7 +45,8 @@ struct TreeForwarder {
         let backlog = job.map {
             ReplayBacklog(first: $0.next, stripes: $0.stripes, stripeCount: node.stripeCount)
         }
-        return LinkPacing(interval: pacingInterval(for: node.member(of: link) ?? .none), backlog: backlog)
+        let crossesUplink = isPaced(node.member(of: link) ?? .none)
+        return LinkPacing(interval: replay.packetInterval, crossesUplink: crossesUplink, backlog: backlog)
     }
 
     /// Forwards a new packet.
@@ -78,7 +77,7 @@ struct TreeForwarder {
     ) {
         if node.isSource { return }
         let first = min(sequence, lastSequence &+ 1)
-        for link in node.links.indices where isPaced[node.member(of: link) ?? .none] == true {
+        for link in node.links.indices where isPaced(node.member(of: link) ?? .none) {
             let stripes = node.stripesFed(to: link).intersection(StripeSet(first: node.stripeCount))
             if stripes.isEmpty || replay.isCatchingUp(UInt16(link)) { continue }
             replay.begin(UInt16(link), stripes, from: first, pace: .rising, now: now)
@@ -108,7 +107,7 @@ struct TreeForwarder {
         let isSteady = isOnTrial && stripes.count == node.stripeCount
         // All the history would load an uplink for seconds, and still leave a gap. An unknown child may be behind one.
         let exceedsHistory = first ?? .max < oldest ?? .min
-        let crossesUplink = isPaced[child] ?? (exceedsHistory && !isOpening)
+        let crossesUplink = pacedChildren[child] ?? (exceedsHistory && !isOpening)
         let pace: HistoryReplay.Pace =
             isScaled && first == nil ? .slow : !crossesUplink ? .fast : isSteady ? .slow : .rising
         let isOutOfReach = pace != .fast && exceedsHistory

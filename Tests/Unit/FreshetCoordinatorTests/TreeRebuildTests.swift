@@ -26,6 +26,7 @@ struct TreeRebuildTests {
         TreeRebuild.extend(in: &bench.coordinator.tree)
         let member = bench.join(office: 1) {
             $0.resuming = MemberID(78)
+            $0.epoch = 2
             $0.stripeReports = [report]
         }
         bench.pass(8_000)

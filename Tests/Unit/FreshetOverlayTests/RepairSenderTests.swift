@@ -387,6 +387,22 @@ import Testing
         sender.reset()
     }
 
+    @Test func `retransmissions on any tree link are paced while many are lost`() {
+        var sender = RepairBench.sender()
+        RepairBench.feed(&sender, 1000...1299, pool: pool, from: RepairBench.instant(0))
+        let pacing = LinkPacing(interval: .milliseconds(1), crossesUplink: false)
+        let counts = (0..<4 as Range<UInt8>).map { round in
+            let now = RepairBench.instant(300) + .milliseconds(100) * Int64(round)
+            let entries = (0..<8).reversed().map { entry($0 * 17, mask: .max, round: round) }
+            sender.read(
+                RepairBench.request(1150, entries).span.bytes, from: Peer(1), isParked: false, pacing: pacing,
+                now: now)
+            return RepairBench.repairs(&sender, pool: pool, now).count
+        }
+        #expect(counts[1] == 136 && counts[3] <= 101)
+        sender.reset()
+    }
+
     @Test func `the gap that a former parent has left is repaired, but not counted as loss`() {
         let pool = PacketPool(slotCount: 512)
         var sender = RepairBench.sender()

@@ -17,8 +17,8 @@ import Testing
         var forwarder = TreeForwarder()
         forwarder.note(message(stripes: StripeSet(0), isPaced: true))
         forwarder.note(message(stripes: []))
-        #expect(forwarder.pacingInterval(for: MemberID(5)) != nil)
+        #expect(forwarder.isPaced(MemberID(5)))
         forwarder.note(message(stripes: StripeSet(0)))
-        #expect(forwarder.pacingInterval(for: MemberID(5)) == nil)
+        #expect(!forwarder.isPaced(MemberID(5)))
     }
 }
