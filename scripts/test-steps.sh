@@ -39,6 +39,9 @@ fault_seeds+=(5140 5260 5459 5608 6397 5937 7412 5995 5109)
 # These have two entries without a coordinator, history beside a group or after an outage, a lagging stripe, a source that is
 # taken for full, followers of each other, and routers that drop much of the beginning.
 fault_seeds+=(5857 6968 7000 14180 26115 26139 6639 27657 36630 28992 41046)
+# These have a holder that probes the tree, steps up in a site, a slow entry, a lagging stripe, a cut during a trial, an
+# isolated member with several stripes, a run of one packet, and members that share a loss behind a router.
+fault_seeds+=(36929 30146 82469 85364 86235 85041 88831 83621 68499)
 # These have frozen pages that return, slow roots in a row, 300 pages without UDP, and probes that collide.
 # Two have a single copy for many pages, and large keyframes for pages that have just begun. The last five have links that
 # never open, a dip that ends in an experiment, a slow root on a wide link, and large keyframes on a full uplink.

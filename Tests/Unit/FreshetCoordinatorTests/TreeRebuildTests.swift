@@ -24,9 +24,9 @@ struct TreeRebuildTests {
         var report = StripeReport()
         report.parent = MemberID(77)
         TreeRebuild.extend(in: &bench.coordinator.tree)
+        let key = bench.coordinator.tree.tokenIssuer.key(of: MemberID(78))
         let member = bench.join(office: 1) {
-            $0.resuming = MemberID(78)
-            $0.epoch = 2
+            MemberCredential(member: MemberID(78), key: key).prove(in: &$0)
             $0.stripeReports = [report]
         }
         bench.pass(8_000)
