@@ -14,7 +14,7 @@ struct DeliveryMeter {
         var originalCount = 0
         var duration = Nanoseconds.zero
         var start = Instant.zero
-        /// The stream paused meanwhile, in an outage or a stall. Or a stripe was catching up, and its packets only seem lost.
+        /// The stream paused in an outage or a stall. Or a stripe was catching up, and its packets only seem lost.
         var isDisturbed = false
 
         /// Packets of 1000 that stayed lost. A single one counts for nothing.

@@ -32,7 +32,7 @@ struct QueueDelay {
     private var ticks: Int64 = 0
     private var lastTimestamp: UInt32 = 0
 
-    /// True when the delay is at least ``threshold``. One that keeps falling is the lag of a replay, or a queue that drains.
+    /// True when the delay is at least ``threshold``. One that keeps falling is a replay's lag, or a queue that drains.
     var isStanding: Bool { delay >= QueueDelay.threshold && fallCount < QueueDelay.drainingCount }
 
     /// A first transmission came with `timestamp` of the 90 kHz clock; true when ``delay`` has a new value.

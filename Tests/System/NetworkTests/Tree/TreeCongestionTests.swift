@@ -5,6 +5,15 @@ import Testing
 /// Viewers whose links are too slow or blocked, and what they and `freshet top` say.
 @Suite(.timeLimit(.minutes(5)))
 struct TreeCongestionTests {
+    /// The local addresses of the established TCP connections in the namespace of `process`.
+    private func connections(of process: Int32) -> Set<Substring> {
+        let table = FileManager.default.contents(atPath: "/proc/\(process)/net/tcp") ?? Data()
+        let rows = String(decoding: table, as: UTF8.self).split(separator: "\n").map {
+            $0.split(separator: " ")
+        }
+        return Set(rows.filter { $0[3] == "01" }.map { $0[1] })
+    }
+
     @Test(
         "Viewers on links of half the stream's rate change to their fallback or pause, and a sibling loses nothing",
         .rerunAfterStall
@@ -33,6 +42,7 @@ struct TreeCongestionTests {
         try await wait(for: "congestion", within: 40) {
             viewers[2].errors.contains("congestion: the path from the parent carries 0.")
         }
+        let treeConnections = connections(of: viewers[2].identifier)
         // The state has a star once the viewer has also reported its loss.
         try await waitForOutput(of: network.start(0, "top", source.url, "--once")) {
             $0.contains(#/ congested\*? /#)
@@ -58,6 +68,9 @@ struct TreeCongestionTests {
         let sibling = try Statistics(scratch.file("0"))
         timing { #expect(sibling["lost"] == 0 && sibling["congestedSeconds"] <= 0) }
         // A paused viewer hears of the end from the coordinator's directory.
+        try await wait(for: "the connection to the directory") {
+            !connections(of: viewers[2].identifier).isSubset(of: treeConnections)
+        }
         try await source.process.stop()
         let paused = try await viewers[2].end(within: 40)
         #expect(paused.status == 0 && paused.errors.contains("ended during the pause"), "\(paused)")
