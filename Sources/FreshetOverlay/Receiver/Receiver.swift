@@ -244,7 +244,6 @@ package struct Receiver: ~Copyable {
         (facts.hasNodeEnded, facts.hasLeft) = (status.hasEnded, hasLeft)
         (facts.hasTripped, facts.isCongested) = (status.hasTripped, status.isCongested)
         facts.renditions.overloadKilobits = status.overloadKilobits
-        facts.renditions.isCongested = status.isCongested
         if let tree = status.tree { observe(tree, into: &facts, context: &context) }
         facts.hasStreamEnded = ledger?.latest?.hasEnded ?? (peers.hasStreamEnded || facts.isTreeEnding)
         return facts

@@ -294,7 +294,7 @@ package struct ReceiverState {
         guard facts.feed == .none else { return nil }
         switch selector.next(
             facts.renditions, isDelivering: facts.isTreeDelivering && !facts.isTreeEnding,
-            hasEnded: facts.hasNodeEnded, now: now)
+            hasEnded: facts.hasNodeEnded, isCongested: facts.isCongested, now: now)
         {
         case .change(.up(let target)):
             phase = .cutting(for: target, until: now + ReceiverState.keyframeTimeout)

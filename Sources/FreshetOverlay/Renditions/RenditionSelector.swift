@@ -24,8 +24,6 @@ package struct RenditionSelector {
         package var offers: [RenditionOffer]?
         /// What the link carries, in kilobits a second, while that is less than the stream.
         package var overloadKilobits: Int?
-        /// Packets stay lost in that overload.
-        package var isCongested = false
         /// What the last probe has found.
         package var probe: DownlinkProbe.Outcome?
         /// A probe does not cross the uplink of its site.
@@ -109,7 +107,10 @@ package struct RenditionSelector {
     }
 
     /// What to do about `facts`. `isDelivering`: the present rendition arrives. `hasEnded`: no more of it will.
-    mutating func next(_ facts: Facts, isDelivering: Bool, hasEnded: Bool, now: Instant) -> Decision? {
+    /// `isCongested`: packets stay lost.
+    mutating func next(
+        _ facts: Facts, isDelivering: Bool, hasEnded: Bool, isCongested: Bool, now: Instant
+    ) -> Decision? {
         let offers = facts.offers ?? []
         guard let own = offers.first(where: { $0.rendition == current }) else {
             return replacement(among: offers, hasEnded: hasEnded, now: now)
@@ -119,7 +120,7 @@ package struct RenditionSelector {
         if let kilobits = facts.overloadKilobits {
             (probed, probeDeadline) = (nil, max(probeDeadline, now + probeInterval.value))
             // A delay also grows while a gap is repaired, or at a peak of the bit rate that the queue will absorb.
-            if own.kilobits > 0, kilobits >= own.kilobits, !facts.isCongested { return nil }
+            if own.kilobits > 0, kilobits >= own.kilobits, !isCongested { return nil }
             let lower = offers.filter { $0.rendition < current }
             let fitting = lower.first { $0.kilobits > 0 && RenditionSelector.need($0) <= kilobits }
             return (fitting ?? lower.last).map { .change(.down($0.rendition, kilobits: kilobits)) }

@@ -56,7 +56,7 @@ struct ChildSlots {
         guard let down = state.links[link]?.down, state.links[link]?.member == message.child else { return }
         state.links.entries[link]?.down?.leaving = down.stripes.subtracting(message.stripes)
         state.links.entries[link]?.down?.isGone = message.isGone
-        let earlier = state.now < down.revoked.deadline ? down.revoked.stripes : []
+        let earlier = down.revokedStripes(at: state.now)
         let revoked = earlier.union(message.stoppedStripes).subtracting(
             message.stripes.union(message.backupStripes))
         state.links.entries[link]?.down?.revoked = (revoked, state.now + Self.revocationInterval)

@@ -125,8 +125,7 @@ struct Downstream {
         _ requested: StripeSet, on link: Int, nonce: UInt64, from start: Int64?, in state: inout TreeNodeState
     ) {
         guard let down = state.links[link]?.down else { return }
-        let stripes =
-            state.now < down.revoked.deadline ? requested.subtracting(down.revoked.stripes) : requested
+        let stripes = requested.subtracting(down.revokedStripes(at: state.now))
         let (added, started) = (stripes.subtracting(down.stripes), stripes.subtracting(down.fed))
         slots.take(added, for: link, in: &state)
         state.links.entries[link]?.down?.parked.subtract(stripes)

@@ -77,6 +77,9 @@ struct DownLink {
 
     /// The stripes that are sent.
     var fed: StripeSet { stripes.subtracting(parked) }
+
+    /// The stripes that a request does not start at `now`.
+    func revokedStripes(at now: Instant) -> StripeSet { now < revoked.deadline ? revoked.stripes : [] }
 }
 
 extension AdmissionToken {

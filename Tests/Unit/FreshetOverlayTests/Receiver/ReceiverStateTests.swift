@@ -232,7 +232,7 @@ struct ReceiverStateTests {
     @Test func `a path that carries more than the mean rate is left only if packets stay lost`() {
         let bench = ladder(.auto)
         #expect(bench.overload(4200) == [])
-        bench.facts.renditions.isCongested = true
+        bench.facts.isCongested = true
         #expect(bench.overload(4200) == [.change(.down(middle, kilobits: 4200)), .open(0)])
     }
 
