@@ -37,6 +37,8 @@ struct CoordinatorSession {
     private(set) var deadline: Instant?
     /// What the coordinator has said of the member's stream; at the source, what it is told.
     private(set) var run = RunState()
+    /// The first packet of that run, if the member has learned of the run before it was under way.
+    private(set) var awaitedSequence: Int64?
     /// The stream's renditions, as the coordinator last listed them.
     private(set) var renditions: [RenditionOffer] = []
     /// See ``TreePath/Configuration/isProbe``.
@@ -111,6 +113,9 @@ struct CoordinatorSession {
         var news = RunState(epoch: reported.epoch)
         (news.newest, news.hasEnded) = (reported.highest > 0 ? reported.highest : nil, reported.hasEnded)
         news.beginning = RunBeginning(reported.origin, now: now)
+        if run.epoch != news.epoch { awaitedSequence = nil }
+        // A run that begins with 0 is announced as 1.
+        if let first = reported.origin?.first, reported.highest <= max(first, 1) { awaitedSequence = first }
         if run.epoch == news.epoch { run.merge(news) } else { run = news }
     }
 

@@ -40,13 +40,16 @@ public struct HopRepair: ~Copyable {
     private static let burstCount = 16
     /// The queue that is assumed on a shared uplink then, while none shows.
     private static let burstDelay = Nanoseconds.milliseconds(100)
+    /// A member that begins further than this from its stream's first packet was started at a later keyframe.
+    private static let beginningCount: Int64 = 64
 
     /// So many bytes are enough for whatever ``nextTransmit(into:node:now:)`` writes.
     public static let transmitByteLimit = 1400
 
     /// One for each stripe, which comes by a path of its own, in an order of its own; none at the source.
     var receivers = FixedRing<RepairReceiver>(capacity: 1)
-    private var isYoung = true
+    /// True during the first latency of a stream.
+    private(set) var isYoung = true
     /// When a child last said something.
     public private(set) var lastRequestTime = Instant.zero
     /// The history, and the retransmissions out of it.
@@ -134,6 +137,14 @@ public struct HopRepair: ~Copyable {
         let lowest = min(head?.lowest ?? info.extendedSequence, info.extendedSequence)
         head = (lowest, until)
         for stripe in stripes { receivers[stripe].noteFirst(lowest, now: now) }
+    }
+
+    /// The member was waiting for the stream, which began with packet `first`. No gap shows that this packet is lost.
+    mutating func noteBeginning(_ first: Int64?, now: Instant) {
+        guard let first, let lowest = head?.lowest, first < lowest, lowest &- first <= Self.beginningCount
+        else { return }
+        head?.lowest = first
+        for stripe in stripes { receivers[stripe].noteFirst(first, now: now) }
     }
 
     /// RTCP that is not the tree's own came on `link` at `arrival`.

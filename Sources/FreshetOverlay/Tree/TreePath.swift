@@ -112,6 +112,7 @@ package struct TreePath: ~Copyable {
         let noted = node.note(packet.info.extendedSequence, from: link, now: now)
         guard noted.isNew else { return false }
         repair.note(packet, stripe: noted.stripe, now: now)
+        if repair.isYoung { repair.noteBeginning(session.awaitedSequence, now: now) }
         meter.byteCount &+= packet.byteCount
         forwarder.forward(packet, stripe: noted.stripe, node, output, now: now)
         if fecStripe == nil, node.hasFECStripe {

@@ -43,6 +43,29 @@ struct TreeJoinTests {
         }
     }
 
+    @Test(arguments: ["1", "2"])
+    func `viewers that were waiting get the first packets that each hop loses`(stripes: String) async throws {
+        let scratch = try Scratch()
+        let clip = TestMedia.clip("clip.ts")
+        let network = try await FilteredNetwork(hosts: 3)
+        try await network.filter(1...2, "udp length > 1000 numgen inc mod 1000000 < 3 counter drop")
+        let options = ["--children", "1", "--stripes", stripes, "--wait-viewers", "2", "--speed", "2"]
+        let source = try await TreeSource(clip, options, host: FilteredNetwork.address(0)) {
+            try network.start(0, Freshet.path, $0)
+        }
+        let recorders = try (1...2).map {
+            let words = [
+                "record", source.url, scratch.file("\($0).ts"), "--children", "2", "--latency", "2s",
+            ]
+            return try network.start($0, Freshet.path, words)
+        }
+        for (host, recorder) in zip(1..., recorders) {
+            let ended = try await recorder.end(within: 60)
+            #expect(difference(clip, scratch.file("\(host).ts")) == nil, "\(ended)")
+            #expect(try await network.counted(host).packets == 3)
+        }
+    }
+
     @Test(arguments: [["coordinate"], ["send", TestMedia.clip("clip.ts"), "--loop", "--name", "show"]])
     func `on a host with only IPv6, the join URL has an address that is listened at`(words: [String])
         async throws

@@ -30,6 +30,22 @@ struct CoordinatorSessionTests {
         #expect(reasons(after: events) == ["full", "token"])
     }
 
+    @Test func `only a member that learns of a run at its start awaits the first packet`() {
+        let configuration = TreePath.Configuration()
+        var node = TreeNode(configuration: configuration.node, random: PRNG(seed: 1), now: .zero)
+        var context = StageContext(pool: PacketPool(slotCount: 4), random: PRNG(seed: 2), now: .zero)
+        var session = CoordinatorSession(configuration)
+        let reports: [(epoch: UInt32, highest: Int64)] = [(2, 500), (2, 900), (4, 900), (6, 0)]
+        let awaited = reports.map { epoch, highest in
+            var state = StreamStateMessage(
+                epoch: epoch, hasEnded: false, highestSequence: highest, keyPeriod: 0)
+            state.origin = StreamOrigin(first: 500, ageMilliseconds: 0)
+            session.receive(.message(.streamState(state)), &node, context: &context)
+            return session.awaitedSequence
+        }
+        #expect(awaited == [500, 500, nil, 500])
+    }
+
     @Test func `a stream that is over hides no later refusal`() {
         let over = [connected, ended, .refused("over")]
         #expect(reasons(after: over + over).isEmpty)

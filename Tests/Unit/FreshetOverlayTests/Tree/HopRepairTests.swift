@@ -95,6 +95,18 @@ import Testing
         #expect(late.first != member.parent && late.contains(member.parent))
     }
 
+    @Test(arguments: [(1, true), (64, true), (65, false)])
+    func `a member that was waiting requests the first packets, unless it was started later`(
+        start: Int64, isRequested: Bool
+    ) throws {
+        let member = try Member()
+        member.run(start..<start + 1)
+        member.repair.noteBeginning(0, now: RepairBench.instant(Double(start)))
+        member.run(start + 1..<300)
+        let requested = Set(member.sent.flatMap(\.requested))
+        #expect(requested == (isRequested ? Set(0..<UInt16(start)) : []))
+    }
+
     @Test("A new gap does not go to the backup with an old one")
     func eachByItsAge() throws {
         let member = try Member()
