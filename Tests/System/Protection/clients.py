@@ -1,5 +1,6 @@
 """The smallest clients that learn whether a service admits them."""
 
+import contextlib
 import ctypes
 import pathlib
 import socket
@@ -34,7 +35,7 @@ def publishes(port, name, key):
 class SRT:
     """libsrt, as a caller."""
 
-    PASSPHRASE, STREAM_ID = 26, 46
+    PASSPHRASE, RECEIVER_LATENCY, STREAM_ID = 26, 43, 46
 
     def __init__(self):
         self.library = ctypes.CDLL("libsrt-gnutls.so.1.5")
@@ -42,10 +43,17 @@ class SRT:
         self.library.srt_setloglevel(0)
 
     def connects(self, port, stream_id, passphrase):
+        with self.connected(port, stream_id, passphrase) as caller:
+            return caller is not None
+
+    @contextlib.contextmanager
+    def connected(self, port, stream_id, passphrase):
+        """The caller's socket, or `None` if it is refused."""
         caller = self.library.srt_create_socket()
         for option, text in [(self.STREAM_ID, stream_id), (self.PASSPHRASE, passphrase or "")]:
             self.library.srt_setsockflag(caller, option, text.encode(), len(text))
         address = struct.pack("=H", socket.AF_INET) + struct.pack(">H", port) + socket.inet_aton("127.0.0.1") + bytes(8)
-        status = self.library.srt_connect(caller, address, len(address))
-        self.library.srt_close(caller)
-        return status >= 0
+        try:
+            yield caller if self.library.srt_connect(caller, address, len(address)) >= 0 else None
+        finally:
+            self.library.srt_close(caller)
