@@ -1,3 +1,4 @@
+import CFFmpeg
 package import FreshetCore
 import Glibc
 
@@ -26,7 +27,8 @@ package struct TLSTrust: Equatable, Sendable {
 
     /// FFmpeg's options for it.
     var settings: NamedValues {
-        [("tls_verify", verifies ? "1" : "0")] + (caFile.isEmpty ? [] : [("ca_file", caFile)])
+        let file = caFile.isEmpty ? cffmpeg_authorities().map { String(cString: $0) } : caFile
+        return [("tls_verify", verifies ? "1" : "0")] + (file.map { [("ca_file", $0)] } ?? [])
     }
 
     /// Fails when the file cannot be read, which FFmpeg would report as an untrusted certificate.

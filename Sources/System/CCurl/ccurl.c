@@ -61,8 +61,9 @@ struct ccurl *ccurl_open(struct ccurl_tls tls, char *message, size_t capacity) {
     SET(CURLOPT_ERRORBUFFER, client->error);
     SET(CURLOPT_WRITEFUNCTION, receive);
     SET(CURLOPT_WRITEDATA, client);
-    if (tls.authorities[0] != 0) {
-        SET(CURLOPT_CAINFO, tls.authorities);
+    const char *authorities = tls.authorities[0] != 0 ? tls.authorities : cloader_authorities();
+    if (authorities != NULL) {
+        SET(CURLOPT_CAINFO, authorities);
         SET(CURLOPT_CAPATH, NULL);
     }
     if (tls.certificate[0] != 0) SET(CURLOPT_SSLCERT, tls.certificate);

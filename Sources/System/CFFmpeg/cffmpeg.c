@@ -2,6 +2,7 @@
 #include "cffmpeg.h"
 
 #include <cloader.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <malloc.h>
 #include <poll.h>
@@ -83,15 +84,40 @@ LIBRARY(avformat, LIBAVFORMAT_VERSION_MAJOR, start_formats);
 LIBRARY(avfilter, LIBAVFILTER_VERSION_MAJOR, NULL);
 LIBRARY(avdevice, LIBAVDEVICE_VERSION_MAJOR, start_devices);
 
+/// Each major version of FFmpeg since 4 has raised libavutil's by one.
+enum { FIRST_AVUTIL_MAJOR = 56, LAST_AVUTIL_MAJOR = 76, AVUTIL_MAJOR_OFFSET = 52 };
+
+/// Replaces `message` if this system has only another major version of FFmpeg.
+static void describe_other_version(char *message, size_t capacity) {
+    if (strstr(message, avutil.soname) == NULL || strstr(message, strerror(ENOENT)) == NULL) return;
+    for (int major = LAST_AVUTIL_MAJOR; major >= FIRST_AVUTIL_MAJOR; major--) {
+        char soname[32];
+        snprintf(soname, sizeof soname, "libavutil.so.%d", major);
+        void *handle = major == LIBAVUTIL_VERSION_MAJOR ? NULL : dlopen(soname, RTLD_LAZY | RTLD_LOCAL);
+        if (handle == NULL) continue;
+        dlclose(handle);
+        snprintf(message, capacity,
+                 "this program was built for FFmpeg %d (%s), and this system has FFmpeg %d (%s); "
+                 "use Freshet's portable archive, or build Freshet here",
+                 LIBAVUTIL_VERSION_MAJOR - AVUTIL_MAJOR_OFFSET, avutil.soname, major - AVUTIL_MAJOR_OFFSET, soname);
+        return;
+    }
+}
+
 const struct cffmpeg_functions *cffmpeg_load(char *message, size_t capacity) {
-    int is_loaded = cloader_load(&avutil, message, capacity) == 0 && cloader_load(&avcodec, message, capacity) == 0
-        && cloader_load(&avformat, message, capacity) == 0;
+    if (cloader_load(&avutil, message, capacity) != 0) {
+        if (capacity > 0) describe_other_version(message, capacity);
+        return NULL;
+    }
+    int is_loaded = cloader_load(&avcodec, message, capacity) == 0 && cloader_load(&avformat, message, capacity) == 0;
     return is_loaded ? &functions : NULL;
 }
 
 const struct cffmpeg_filter_functions *cffmpeg_load_filters(char *message, size_t capacity) {
     return cloader_load(&avfilter, message, capacity) == 0 ? &filter_functions : NULL;
 }
+
+const char *cffmpeg_authorities(void) { return cloader_authorities(); }
 
 int cffmpeg_load_devices(void) { return cloader_load(&avdevice, NULL, 0); }
 

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
@@ -41,6 +42,16 @@ static int load(const struct cloader_library *library, char *message, size_t cap
         return -1;
     }
     return 0;
+}
+
+const char *cloader_authorities(void) {
+    static const char *const paths[] = {
+        "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+        "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem", NULL};
+    if (access("/etc/debian_version", F_OK) == 0) return NULL;
+    const char *const *path = paths;
+    while (*path != NULL && access(*path, R_OK) != 0) path++;
+    return *path;
 }
 
 int cloader_load(struct cloader_library *library, char *message, size_t capacity) {

@@ -3,8 +3,10 @@
 #include "ctls.h"
 #include "library.h"
 
+#include <cloader.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -70,6 +72,8 @@ struct ctls_context *ctls_client_context(bool verifies, char *message, size_t ca
     SSL_CTX *context = make_context(message, capacity);
     if (context != NULL && verifies) {
         ctls_lib.SSL_CTX_set_default_verify_paths(context);
+        const char *authorities = getenv("SSL_CERT_FILE") == NULL ? cloader_authorities() : NULL;
+        if (authorities != NULL) ctls_lib.SSL_CTX_load_verify_locations(context, authorities, NULL);
         ctls_lib.SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     }
     return (struct ctls_context *)context;

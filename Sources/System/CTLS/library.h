@@ -41,6 +41,7 @@
     F(SSL_CTX_ctrl) \
     F(SSL_CTX_free) \
     F(SSL_CTX_get0_certificate) \
+    F(SSL_CTX_load_verify_locations) \
     F(SSL_CTX_new) \
     F(SSL_CTX_set_default_passwd_cb) \
     F(SSL_CTX_set_default_verify_paths) \

@@ -27,6 +27,10 @@ struct cloader_library {
     _Atomic int is_loaded;
 };
 
+/// The system's PEM file of certificate authorities, where Debian's libraries in the portable archive would not find it;
+/// NULL on Debian and its derivatives.
+const char *cloader_authorities(void);
+
 /// Loads `library` unless it is loaded; any thread may call this. Returns 0, or -1 with the reason in `message`, which
 /// may be NULL if `capacity` is 0. After a failure the next call tries again.
 int cloader_load(struct cloader_library *library, char *message, size_t capacity);
