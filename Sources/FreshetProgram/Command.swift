@@ -13,7 +13,8 @@ struct Command: Sendable {
     /// Every command, in the order of the help.
     static var all: [Command] {
         EmbeddedPipelines.all.map { PipelineCommand.builtIn($0.name, text: $0.text) } + [
-            ServeCommand.command, ListCommand.command, ChatCommand.command, DoctorCommand.command,
+            ServeCommand.command, ReloadCommand.command, ListCommand.command, ChatCommand.command,
+            DoctorCommand.command,
             CoordinateCommand.command, TopCommand.command, KeysCommand.command, TokenCommand.command,
             RunCommand.command, CheckCommand.command,
             StagesCommand.command, EmulateCommand.command, SimulateCommand.command, HelpCommands.help,

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetNet
+import FreshetService
 import Glibc
 
 /// The program: finds the command and turns every error into one sentence and an exit status.
@@ -48,7 +49,7 @@ enum CommandLineTool {
             let name = ["--help": "help", "-h": "help", "--version": "version"][first] ?? first
             return try Command.named(name).run(Array(words.dropFirst()))
         } catch {
-            Terminal.error("freshet: \(error)")
+            Terminal.error((Journal.isStandardError ? Journal.errorPrefix : "") + "freshet: \(error)")
             return error.kind == .usage ? Status.usage : Status.failure
         }
     }

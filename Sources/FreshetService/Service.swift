@@ -18,12 +18,11 @@ package final class Service {
     private static let stopTimeout = Nanoseconds.seconds(20)
     /// A second signal so soon after the first is the same request: `timeout` signals the process and its group.
     private static let repeatInterval = Nanoseconds.milliseconds(500)
-    /// Clients are written to at this interval. A write costs about as much whatever its size.
-    private static let writeInterval = Nanoseconds.milliseconds(40)
     private static let certificateInterval = Nanoseconds.seconds(86_400)
 
     private let path: String
     private let read: ServiceConfiguration.FileReader
+    private let manager: ServiceManager
     private let signals: SignalSource
     private let resources: ChannelResources
     private let directory: ChannelDirectory
@@ -31,12 +30,26 @@ package final class Service {
     private var stopStart: Instant?
     private var certificateDeadline = Instant.zero
     private var serverWarnings = ServerWarnings()
-    /// `nil` while no page needs it.
-    private var stun: Result<STUNResponder, StageError>?
 
-    /// Reads the service file at `path` by `read`. To be called before any thread is started.
-    package init(path: String, read: @escaping ServiceConfiguration.FileReader) throws(PipelineError) {
+    /// Runs the service file at `path`, which `read` reads, until SIGINT or SIGTERM. To be called before any thread is
+    /// started.
+    package static func run(path: String, read: @escaping ServiceConfiguration.FileReader)
+        throws(PipelineError)
+    {
+        let manager = ServiceManager()
+        do { try Service(path: path, read: read, manager: manager).run() } catch {
+            let message = Sandbox.own?.explained(error.message) ?? error.message
+            let explained = PipelineError(error.kind, message, at: error.location)
+            manager.report("\(explained)")
+            throw explained
+        }
+    }
+
+    private init(path: String, read: @escaping ServiceConfiguration.FileReader, manager: ServiceManager)
+        throws(PipelineError)
+    {
         self.path = path
+        self.manager = manager
         self.read = read
         // SIGHUP reloads also under nohup.
         signal(SIGHUP, SIG_DFL)
@@ -50,49 +63,46 @@ package final class Service {
         channels = ChannelSet(resources, directory)
     }
 
-    /// Runs until SIGINT or SIGTERM.
-    package func run() throws(PipelineError) {
+    private func run() throws(PipelineError) {
         let configuration = directory.configuration
-        _ = try apply(configuration)
-        let server: HTTPService
-        do {
-            server = try HTTPService(
-                at: configuration.fixed.listen, policy: policy(of: configuration), handle: resources.server,
-                loopCount: resources.threadLimit, writeInterval: Service.writeInterval,
-                handler: Site(directory, publishing: resources.publishing.directory, server: resources.server)
-            )
-        } catch { throw PipelineError(error, at: nil) }
-        try resources.publishing.start(
-            configuration.fixed.publish, channels: directory, gateway: resources.server)
-        updateSTUN(port: server.port)
-        let announcement = RunningService.announce(configuration)
-        resources.log.write(.info, "serving at \(configuration.fixed.listen.summary(port: server.port))")
-        do { try turnUntilStopped(server) } catch { throw PipelineError(.failure, error.description) }
-        resources.publishing.stop()
+        _ = apply(configuration, try channels.prepare(configuration))
+        let ports = try ServicePorts(resources, directory)
+        updateSTUN(of: ports)
+        var requests: ReloadSocket?
+        do { requests = try ReloadSocket(path: path, configuration) } catch {
+            resources.log.write(.warning, "freshet reload cannot reach this service, so use SIGHUP: \(error)")
+        }
+        resources.log.write(.info, ports.summary)
+        manager.reportReady(ports.summary)
+        do { try turnUntilStopped(ports, requests) } catch {
+            throw PipelineError(.failure, error.description)
+        }
+        ports.closeIngest()
+        resources.publishing.writeLog()
         channels.finish()
         // The clients get the end of their streams.
-        usleep(useconds_t(Service.writeInterval.count / 1000 * 3))
-        withExtendedLifetime((server, announcement)) { resources.log.write(.info, "stopped") }
+        usleep(useconds_t(ServicePorts.writeInterval.count / 1000 * 3))
+        withExtendedLifetime(ports) { resources.log.write(.info, "stopped") }
     }
 
-    private func policy(of configuration: ServiceConfiguration) -> HTTPServer.Policy {
-        HTTPServer.Policy(
-            connectionLimit: HTTPService.connectionLimit(forClients: configuration.clientLimit),
-            identity: configuration.http.identity, proxies: configuration.http.proxies)
-    }
-
-    private func turnUntilStopped(_ server: HTTPService) throws(SystemCallError) {
+    private func turnUntilStopped(_ ports: ServicePorts, _ requests: ReloadSocket?) throws(SystemCallError) {
         var poller = try Poller()
         try poller.add(signals.number, tag: 0)
         try poller.add(resources.wakeup.number, tag: 1, onEdge: true)
+        if let requests { try poller.add(requests.number, tag: 2, onEdge: true) }
+        let watchdog = Watchdog(manager)
         var sampleDeadline = MonotonicClock.now + Service.sampleInterval
         while true {
+            watchdog?.service.answer()
             while let number = signals.nextNumber() {
-                if number != SIGHUP { stop() } else if stopStart == nil { reload(server) }
+                if number != SIGHUP { stop() } else if stopStart == nil { _ = reload(ports) }
+            }
+            requests?.serve {
+                stopStart == nil ? reload(ports) : [.refused("not reloaded: the service is stopping")]
             }
             let now = MonotonicClock.now
             channels.serveRequests(at: now, isStopping: stopStart != nil)
-            updateSTUN(port: server.port)
+            updateSTUN(of: ports)
             if now >= sampleDeadline {
                 sampleDeadline = now + Service.sampleInterval
                 channels.sample(at: now)
@@ -103,6 +113,7 @@ package final class Service {
                 directory.contents.withLock { $0.lastTurn = stopStart == nil ? now : nil }
                 // The SRT readers of silent channels are looked after too.
                 resources.server.wakeOtherServer()
+                watchdog?.watch(ports.probeLoops(at: now) + resources.probeLoops(at: now))
             }
             resources.publishing.writeLog()
             var deadline = earliest(sampleDeadline, channels.advance(to: now))
@@ -110,26 +121,17 @@ package final class Service {
             if !resources.hooks.isIdle { deadline = earliest(deadline, now + Service.hookInterval) }
             if let stopStart {
                 if channels.isEmpty, resources.hooks.isIdle { return }
-                if now - stopStart > Service.stopTimeout { abandon() }
+                if now - stopStart > Service.stopTimeout { abandonStop() }
             }
             _ = try poller.wait(until: deadline)
         }
     }
 
-    /// A port that is taken is logged once, and tried again at the next reload.
-    private func updateSTUN(port: Int) {
-        guard channels.hasPeers, directory.sites.stun == nil else { return stun = nil }
-        if stun != nil { return }
-        do {
-            stun = .success(try STUNResponder(beside: directory.configuration.fixed.listen, port: port))
-        } catch {
-            stun = .failure(error)
-            resources.log.write(.warning, error.message)
-        }
+    private func updateSTUN(of ports: ServicePorts) {
+        ports.updateSTUN(isNeeded: channels.hasPeers && directory.sites.stun == nil)
     }
 
-    private func apply(_ configuration: ServiceConfiguration) throws(PipelineError) -> String {
-        let lineup = try channels.prepare(configuration)
+    private func apply(_ configuration: ServiceConfiguration, _ lineup: ChannelLineup) -> String {
         (resources.log.format, resources.log.level) = (configuration.logFormat, configuration.logLevel)
         resources.defaultHook = configuration.hook
         resources.clientLimit.limit = configuration.clientLimit
@@ -138,6 +140,10 @@ package final class Service {
         resources.hooks.timeout = configuration.hookTimeout
         for warning in configuration.serviceAccessWarnings + configuration.peerWarnings
             + ShowWarnings.of(lineup.channels, in: configuration)
+        {
+            resources.log.write(.warning, warning)
+        }
+        if let warning = configuration.statePath.flatMap({ resources.log.sandbox?.warning(aboutKeeping: $0) })
         {
             resources.log.write(.warning, warning)
         }
@@ -152,36 +158,62 @@ package final class Service {
         }
     }
 
-    private func reload(_ server: HTTPService) {
-        do {
-            let configuration = try ServiceConfiguration(path: path, read: read)
-            try configuration.checkReload(of: directory.configuration)
-            let changes = try apply(configuration)
-            if case .failure = stun { stun = nil }
-            server.update(policy(of: configuration))
-            directory.isReloadRefused.store(false, ordering: .relaxed)
-            resources.log.write(.info, "reloaded \(path): \(changes)")
-        } catch {
-            directory.isReloadRefused.store(true, ordering: .relaxed)
-            resources.log.write(.error, "not reloaded: \(error)")
+    /// Returns what `freshet reload` is told.
+    private func reload(_ ports: ServicePorts) -> [ReloadMessage] {
+        let log = resources.log
+        var outcome = Result<String, PipelineError>.success("")
+        let problems = log.collectProblems {
+            outcome = Result { () throws(PipelineError) in try applyFile(ports) }
+            updateSTUN(of: ports)
         }
+        let warnings = problems.map(ReloadMessage.warning)
+        switch outcome {
+        case .success(let changes):
+            let text = "reloaded \(path): \(changes)"
+            directory.isReloadRefused.store(false, ordering: .relaxed)
+            manager.report(ports.summary)
+            log.write(.info, text)
+            return warnings + [.reloaded(SafeText.line(text))]
+        case .failure(let error):
+            directory.isReloadRefused.store(true, ordering: .relaxed)
+            let text = log.collectProblems { log.write(.error, "not reloaded: \(error)") }.joined()
+            manager.report("\(ports.summary); \(text)")
+            return warnings + [.refused(text)]
+        }
+    }
+
+    /// Reads the file again, and returns what has changed. All that can refuse it comes before the first change.
+    private func applyFile(_ ports: ServicePorts) throws(PipelineError) -> String {
+        let configuration = try ServiceConfiguration(path: path, read: read)
+        try configuration.checkReload(of: directory.configuration)
+        let move = try ports.prepare(configuration)
+        let lineup = try channels.prepare(configuration)
+        ports.close(for: move)
+        let changes = apply(configuration, lineup)
+        do { try ports.open(move) } catch { abandon("cannot go on after the reload: \(error)") }
+        return changes
     }
 
     private func stop() {
         let now = MonotonicClock.now
         if let stopStart {
-            if now - stopStart >= Service.repeatInterval { abandon() }
+            if now - stopStart >= Service.repeatInterval { abandonStop() }
             return
         }
         stopStart = now
+        manager.reportStopping()
         directory.contents.withLock { $0.lastTurn = nil }
         channels.removeAll()
     }
 
+    private func abandonStop() -> Never {
+        abandon("stopped without waiting for the \(channels.isEmpty ? "hooks" : "channels")")
+    }
+
     /// Threads that are stuck cannot be joined, so the process ends here.
-    private func abandon() -> Never {
-        resources.log.write(
-            .error, "stopped without waiting for the \(channels.isEmpty ? "hooks" : "channels")")
+    private func abandon(_ reason: String) -> Never {
+        resources.log.write(.error, reason)
+        manager.report(reason)
         _exit(1)
     }
 }

@@ -11,4 +11,18 @@ package enum KernelFile {
         while case let count = read(number, &piece, 4096), count > 0 { bytes += piece[..<count] }
         return String(decoding: bytes, as: UTF8.self)
     }
+
+    /// The entries of a folder such as `/proc/self/fd` whose names are numbers; none if it cannot be read.
+    package static func numbers(in path: String) -> [Int32] {
+        guard let folder = opendir(path) else { return [] }
+        defer { closedir(folder) }
+        var numbers: [Int32] = []
+        while let entry = readdir(folder) {
+            let name = UnsafeRawPointer(entry) + (MemoryLayout<dirent>.offset(of: \.d_name) ?? 0)
+            if let number = Int32(String(cString: name.assumingMemoryBound(to: CChar.self))) {
+                numbers.append(number)
+            }
+        }
+        return numbers
+    }
 }

@@ -1,5 +1,5 @@
-internal import FreshetCore
-internal import FreshetNet
+package import FreshetCore
+package import FreshetNet
 internal import Synchronization
 
 /// One thread that runs the network loops of many pipelines, with one wait for all of them. They share its
@@ -71,6 +71,7 @@ package final class SharedLoop: @unchecked Sendable {
     private var freeIndexes: [Int] = []
     private var serial: UInt32 = 0
     private let load = Atomic<Int>(0)
+    private let liveness = LivenessProbe()
     private let isStopped = Atomic<Bool>(false)
     private var thread: LoopThread?
 
@@ -95,6 +96,12 @@ package final class SharedLoop: @unchecked Sendable {
 
     /// How many loops run here or are about to.
     package var loopCount: Int { load.load(ordering: .relaxed) }
+
+    /// Asks the thread for a sign of life.
+    package func probe(at now: Instant) -> LivenessProbe {
+        if liveness.ask(at: now) { wakeup.signal() }
+        return liveness
+    }
 
     /// Counts `member`, whose stages start next, and which ``add(_:)`` will be given.
     func reserve(_ member: Member) {
@@ -140,6 +147,7 @@ package final class SharedLoop: @unchecked Sendable {
     private func noteReady(tag: UInt64) {
         switch tag {
         case SharedLoop.wakeupTag:
+            liveness.answer()
             admitArrivals()
             for index in members.indices where members[index]?.loop?.isTaskDue == true {
                 deadlines[index] = .zero

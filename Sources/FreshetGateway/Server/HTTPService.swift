@@ -4,8 +4,9 @@ internal import Glibc
 
 /// The HTTP server at a ``ListenAddress``, known to its streams by a ``ServerHandle``. Ends when it is released.
 package final class HTTPService: Sendable {
+    /// For changes while it runs.
+    package let server: HTTPServer
     private let handle: ServerHandle
-    private let server: HTTPServer
 
     /// Serves at `endpoint` from now on. Streams are resumed at most every `writeInterval`. An `https://` address needs a
     /// `policy` with an identity.
@@ -19,20 +20,30 @@ package final class HTTPService: Sendable {
                 "\(endpoint.url(port: endpoint.port)) \(endpoint.isSecure ? "needs a" : "cannot use a") TLS certificate"
             )
         }
+        let listener = try HTTPService.listen(at: endpoint)
         do {
             server = try HTTPServer(
-                address: endpoint.address, port: endpoint.port, policy: policy, loopCount: loopCount,
-                writeInterval: writeInterval, handler: handler)
-        } catch {
-            let hint =
-                error.errno == .addressInUse ? ": another program listens there; choose another port" : ""
-            throw .failure(error.message + hint)
-        }
+                listener, policy: policy, loopCount: loopCount, writeInterval: writeInterval, handler: handler
+            )
+        } catch { throw .failure(error.message) }
         self.handle = handle
         handle.set(server)
     }
 
     deinit { stop() }
+
+    /// Opens `endpoint` for a server. Its address may overlap with those of the `replaced` listeners.
+    package static func listen(at endpoint: ListenAddress, replacing replaced: [TCPListener] = [])
+        throws(StageError) -> TCPListener
+    {
+        do {
+            return try HTTPServer.listen(address: endpoint.address, port: endpoint.port, replacing: replaced)
+        } catch {
+            let hint =
+                error.errno == .addressInUse ? ": another program listens there; choose another port" : ""
+            throw .failure(error.message + hint)
+        }
+    }
 
     /// One for each processor that the process may use, and at most eight.
     package static var defaultLoopCount: Int { min(8, Processors.available.count) }

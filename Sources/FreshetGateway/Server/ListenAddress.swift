@@ -11,6 +11,9 @@ package struct ListenAddress: Equatable, Sendable {
     /// True for HTTPS.
     package let isSecure: Bool
 
+    /// True when `other` needs the same socket.
+    package func hasSocket(of other: ListenAddress) -> Bool { address == other.address && port == other.port }
+
     /// True when only this host can connect.
     package var isLoopback: Bool { SocketAddress(address, port: 0)?.isLoopback == true }
 

@@ -39,20 +39,14 @@ package final class SRTListener: @unchecked Sendable {
     private let listener: OpaquePointer
     private let owner: Owner
     private let log: SRTLog
+    private let port: SRTPort
     /// The listening socket of each address.
     private var sockets: [SRTSocket] = []
 
-    /// Listens at `address`, which messages call `name`. `::` also takes IPv4.
-    package init(at address: MappedAddress, scope: UInt32, name: String, access: any SRTAccessControl)
-        throws(StageError)
-    {
-        _ = try FFmpeg.load()
-        var message = [CChar](repeating: 0, count: 512)
-        guard csrt_load(&message, message.count) == 0 else {
-            throw .failure("cannot listen for SRT: \(String(terminated: message))")
-        }
+    /// Listens at `port`.
+    package init(_ port: SRTPort, access: any SRTAccessControl) throws(StageError) {
         let owner = Owner(access)
-        let log = SRTLog(listenerPort: address.port, onRefusal: access.handshakeFailed)
+        let log = SRTLog(listenerPort: port.address.port, onRefusal: access.handshakeFailed)
         let ask: csrt_access_control = { owner, number, peer, streamID in
             guard let owner, let streamID else { return Rejection.internalError.rawValue }
             let rejection = Unmanaged<Owner>.fromOpaque(owner).takeUnretainedValue().access.rejection(
@@ -61,12 +55,13 @@ package final class SRTListener: @unchecked Sendable {
             return rejection?.rawValue ?? 0
         }
         guard let listener = csrt_listener_create(ask, Unmanaged.passUnretained(owner).toOpaque()) else {
-            throw .failure("cannot listen for SRT at \(name): libsrt has no epoll instance")
+            throw .failure("cannot listen for SRT at \(port.name): libsrt has no epoll instance")
         }
         self.listener = listener
         self.owner = owner
         self.log = log
-        _ = try listen(at: address, scope: scope, name: name)
+        self.port = port
+        _ = try listen(on: port.handOver(), name: port.name)
     }
 
     deinit {
@@ -75,23 +70,19 @@ package final class SRTListener: @unchecked Sendable {
     }
 
     /// Listens at one more address of the same port, and returns its socket.
-    package func listen(at address: MappedAddress, scope: UInt32, name: String) throws(StageError)
-        -> SRTSocket
-    {
+    package func listen(at address: MappedAddress, name: String) throws(StageError) -> SRTSocket {
+        try listen(on: try port.bindBeside(address, name: name), name: name)
+    }
+
+    private func listen(on descriptor: Int32, name: String) throws(StageError) -> SRTSocket {
         var result: Int32 = 0
-        try SRTLog.capture(in: log) {
-            result = csrt_listen(
-                listener, csrt_address(high: address.high, low: address.low, port: address.port), scope)
-        }
-        guard result >= 0 else {
-            let hint = -result == EADDRINUSE ? ": another program listens there; choose another port" : ""
-            throw .failure("cannot listen for SRT at \(name): \(String(cString: strerror(-result)))\(hint)")
-        }
+        try SRTLog.capture(in: log) { result = csrt_listen(listener, descriptor) }
+        guard result >= 0 else { throw SRTPort.failure(-result, at: name) }
         sockets.append(SRTSocket(number: result))
         return SRTSocket(number: result)
     }
 
-    /// Closes a socket that ``listen(at:scope:name:)`` has returned.
+    /// Closes a socket that ``listen(at:name:)`` has returned.
     package func stopListening(_ socket: SRTSocket) {
         sockets.removeAll { $0 == socket }
         socket.close()

@@ -58,12 +58,11 @@ final class ConnectionLoop {
     {
         let inbox = try LoopInbox()
         self.inbox = inbox
-        self.acceptor = acceptor
         self.reportOverload = reportOverload
         subscriptions = SubscriptionTable(inbox: inbox, streamInterval: streamInterval)
         poller = try Poller()
         try poller.add(inbox.wakeup.number, tag: Self.wakeupTag, onEdge: true)
-        if let acceptor { try poller.add(acceptor.number, tag: Self.acceptorTag) }
+        if let acceptor { try accept(from: acceptor) }
     }
 
     /// Takes over a connection. Its `owner` is not called before this returns.
@@ -95,8 +94,18 @@ final class ConnectionLoop {
 
     /// Closes the port. ``run()`` ends when all connections have, or after `timeout`.
     func stop(within timeout: Nanoseconds) {
-        if let acceptor = acceptor.take() { poller.remove(acceptor.number) }
+        stopAccepting()
         stopDeadline = MonotonicClock.now + timeout
+    }
+
+    func stopAccepting() {
+        if let acceptor = acceptor.take() { poller.remove(acceptor.number) }
+    }
+
+    /// Takes the connections of `next`, in a loop that has no acceptor.
+    func accept(from next: Acceptor) throws(SystemCallError) {
+        try poller.add(next.number, tag: Self.acceptorTag)
+        acceptor = next
     }
 
     func run() {

@@ -6,6 +6,7 @@ final class ConnectionThread: Sendable {
     private final class Flag: Sendable { let value = Atomic(false) }
 
     let inbox: LoopInbox
+    let liveness = LivenessProbe()
     private let overload = Flag()
     private let thread: LoopThread
     /// Safe to share: other threads use it only after its own has ended.
@@ -29,6 +30,18 @@ final class ConnectionThread: Sendable {
 
     /// True while the loop has no time for more viewers.
     var isOverloaded: Bool { overload.value.load(ordering: .relaxed) }
+
+    /// Runs `task` on the loop's thread, which must not have been stopped, and waits for it.
+    func performAndWait(_ task: @escaping LoopInbox.Task) {
+        let condition = Condition()
+        let isDone = Flag()
+        inbox.perform { loop in
+            task(loop)
+            isDone.value.store(true, ordering: .releasing)
+            condition.withLock(condition.broadcast)
+        }
+        condition.withLock { condition.wait { isDone.value.load(ordering: .acquiring) } }
+    }
 
     /// Closes the ports of `threads`, gives their connections `timeout` to end, and waits for them. The rest is closed only
     /// when no loop runs, so that no page is told that its peers have left.

@@ -1,4 +1,5 @@
 package import FreshetCore
+import Synchronization
 
 /// A server of HTTP/1.1, HTTPS and WebSockets. Any thread may use it. It ends when it is released.
 ///
@@ -34,30 +35,22 @@ package final class HTTPServer: Sendable {
         .keepAlive(idle: 10, interval: 10, count: 3), .unsentLimit(256 << 10),
     ]
 
-    /// The port that it listens on.
-    package let port: Int
+    /// `nil` once it has stopped.
+    private let present: Mutex<TCPListener?>
+    private let budget = ByteBudget(ProcessUsage.withoutDescriptors.memory.limit / 16)
     private let admission: ConnectionAdmission
     private let router: HTTPRouter
 
-    /// Listens on the numeric `address` and `port` (0: any) with `loopCount` loops. Streamed bodies are resumed at most
-    /// every `writeInterval`.
+    /// Serves at a `listener` of ``listen(address:port:replacing:)`` with `loopCount` loops. Streamed bodies are resumed at
+    /// most every `writeInterval`.
     package init(
-        address: String, port: Int, policy: Policy, loopCount: Int = 1, writeInterval: Nanoseconds = .zero,
+        _ listener: TCPListener, policy: Policy, loopCount: Int = 1, writeInterval: Nanoseconds = .zero,
         handler: any HTTPHandler
     ) throws(SystemCallError) {
-        let failure = "cannot serve HTTP on \(address) port \(port)"
-        guard let local = UInt16(exactly: port).flatMap({ SocketAddress(address, port: $0) }) else {
-            throw SystemCallError(failure, .invalidArgument)
-        }
-        let listener: TCPListener
-        do { listener = try TCPListener(local, port: local.port) } catch {
-            throw SystemCallError(failure, error.errno)
-        }
-        for option in Self.socketOptions { option.apply(to: listener.number) }
-        self.port = listener.port
+        present = Mutex(listener)
         admission = ConnectionAdmission(policy)
         router = try HTTPRouter(handler)
-        let acceptor = Self.acceptor(for: listener, admission: admission, router: router)
+        let acceptor = acceptor(for: listener)
         try admission.start(loopCount) { index throws(SystemCallError) in
             try ConnectionThread(
                 name: "freshet-http-\(index)", streamInterval: writeInterval,
@@ -67,12 +60,75 @@ package final class HTTPServer: Sendable {
 
     deinit { stop() }
 
-    private static func acceptor(
-        for listener: TCPListener, admission: ConnectionAdmission, router: HTTPRouter
-    )
-        -> Acceptor
+    /// Opens the numeric `address` and `port` (0: any) for a server.
+    package static func listen(address: String, port: Int, replacing replaced: [TCPListener] = [])
+        throws(SystemCallError) -> TCPListener
     {
-        let budget = ByteBudget(ProcessUsage.withoutDescriptors.memory.limit / 16)
+        let failure = "cannot serve HTTP on \(address) port \(port)"
+        guard let local = UInt16(exactly: port).flatMap({ SocketAddress(address, port: $0) }) else {
+            throw SystemCallError(failure, .invalidArgument)
+        }
+        let listener: TCPListener
+        do { listener = try TCPListener(local, port: local.port, replacing: replaced) } catch {
+            throw SystemCallError(failure, error.errno)
+        }
+        for option in socketOptions { option.apply(to: listener.number) }
+        return listener
+    }
+
+    /// Where it takes connections.
+    package var listener: TCPListener? { present.withLock { $0 } }
+
+    /// The port that it listens on.
+    package var port: Int { listener?.port ?? 0 }
+
+    /// Takes no connections until ``resume()``, and then those of `next`, under `policy`. Of the open connections it
+    /// closes those that have come to another address, or with or without TLS unlike new ones.
+    package func move(to next: TCPListener, policy: Policy) {
+        let threads = admission.threads
+        threads.first?.performAndWait { $0.stopAccepting() }
+        present.withLock { $0 = next }
+        admission.policy = policy
+        for thread in threads {
+            thread.performAndWait { [isSecure = policy.identity != nil] loop in
+                for connection in loop.connections.values {
+                    let transport = connection.transport
+                    let hasTLS = transport.isSecure || transport.isHandshaking
+                    if hasTLS != isSecure || transport.socket.local.map(next.covers) != true {
+                        loop.remove(connection)
+                    }
+                }
+            }
+        }
+    }
+
+    /// Takes connections again after ``move(to:policy:)``. Those that have come meanwhile are in the listen backlog.
+    package func resume() throws(SystemCallError) {
+        guard let listener else { return }
+        let failure = Mutex<SystemCallError?>(nil)
+        admission.threads.first?.performAndWait { [unowned self] loop in
+            do throws(SystemCallError) { try loop.accept(from: acceptor(for: listener)) } catch {
+                failure.withLock { $0 = error }
+            }
+        }
+        if let error = failure.withLock({ $0 }) { throw error }
+    }
+
+    /// Asks each loop for a sign of life.
+    package func probeLoops(at now: Instant) -> [LivenessProbe] {
+        admission.threads.map { thread in
+            if thread.liveness.ask(at: now) {
+                thread.inbox.perform { [probe = thread.liveness] _ in probe.answer() }
+            }
+            return thread.liveness
+        }
+    }
+
+    private func acceptor(for listener: TCPListener) -> Acceptor {
+        // The acceptor must not keep the server alive.
+        let admission = admission
+        let router = router
+        let budget = budget
         func evictSilent() {
             for thread in admission.threads {
                 thread.inbox.perform { loop in
@@ -117,6 +173,7 @@ package final class HTTPServer: Sendable {
     /// Closes the port and all connections, and waits for the threads.
     package func stop() {
         ConnectionThread.stop(admission.threads)
+        present.withLock { $0 = nil }
         router.stop()
     }
 }

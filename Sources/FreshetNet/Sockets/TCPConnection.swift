@@ -24,6 +24,12 @@ package final class TCPConnection: Sendable {
     /// The descriptor to watch.
     package var number: Int32 { descriptor.number }
 
+    /// This end.
+    package var local: SocketAddress? {
+        var raw = clinux_address()
+        return clinux_local_address(number, &raw) < 0 ? nil : SocketAddress(raw: raw)
+    }
+
     /// The error that has ended it. The kernel reports that once.
     var error: Errno? {
         let result = clinux_tcp_error(number)

@@ -2,18 +2,25 @@ import CLinux
 
 /// A TCP port that accepts connections without blocking.
 package final class TCPListener: Sendable {
+    /// Where it listens, with the port that the system has chosen.
+    package let address: SocketAddress
     private let descriptor: Descriptor
 
     /// Listens at `address`, or without one at `port` of all addresses of IPv4 and IPv6. Each connection
     /// will need a descriptor, so this raises the process's limit of open files.
-    package init(_ address: SocketAddress?, port: UInt16) throws(SystemCallError) {
+    ///
+    /// The address may overlap with those of the `replaced` listeners, which the caller is about to release.
+    package init(_ address: SocketAddress?, port: UInt16, replacing replaced: [TCPListener] = [])
+        throws(SystemCallError)
+    {
         ProcessUsage.raiseDescriptorLimit()
+        let others = replaced.filter { $0.address.port == port }.map(\.number)
         var raw = (address ?? .any(.ipv6, port: port)).raw
-        var result = clinux_tcp_listen(&raw)
+        var result = clinux_tcp_listen(&raw, others, others.count)
         if result < 0, address == nil, Errno(-result) != .addressInUse {
             // This host has no IPv6.
             raw = SocketAddress.any(.ipv4, port: port).raw
-            result = clinux_tcp_listen(&raw)
+            result = clinux_tcp_listen(&raw, others, others.count)
         }
         guard result >= 0 else {
             let hints: [Errno: String] = [
@@ -24,6 +31,8 @@ package final class TCPListener: Sendable {
                 "cannot listen on \(address?.description ?? "*:\(port)")", Errno(-result),
                 hint: hints[Errno(-result)] ?? "")
         }
+        _ = clinux_local_address(result, &raw)
+        self.address = SocketAddress(raw: raw)
         descriptor = Descriptor(taking: result)
     }
 
@@ -31,9 +40,14 @@ package final class TCPListener: Sendable {
     package var number: Int32 { descriptor.number }
 
     /// The port that it listens on.
-    var port: Int {
-        var raw = clinux_address()
-        return clinux_local_address(number, &raw) < 0 ? 0 : Int(SocketAddress(raw: raw).port)
+    var port: Int { Int(address.port) }
+
+    /// True when it takes connections to the `local` address.
+    package func covers(_ local: SocketAddress) -> Bool {
+        guard local.port == address.port else { return false }
+        guard address.isAny else { return local.mapped == address.mapped }
+        let (high, low) = local.mapped
+        return address.family == .ipv6 || SocketAddress(mapped: high, low, port: 0).family == .ipv4
     }
 
     /// The next connection; `nil` when none waits.

@@ -15,7 +15,7 @@ enum ServeCommand {
                     "A service file is '{ listen: \"127.0.0.1:8080\", channels: { news: { source: "
                         + "\"rtp://239.77.1.1:5004\" } } }'. "
                         + "A channel may have to, record, tree, on-demand, and most options of record, watch, relay "
-                        + "and send. 'freshet check FILE' checks it, and SIGHUP reloads it.",
+                        + "and send. 'freshet check FILE' checks it, and 'freshet reload FILE' or SIGHUP reloads it.",
                     "The dashboard is at /, and a channel's page for viewers at /NAME/. "
                         + "The server also has /NAME/stream.ts, /NAME/stream.mp4, /NAME/index.m3u8, /channels.m3u, "
                         + "/metrics, /healthz and /api/channels.",
@@ -32,7 +32,7 @@ enum ServeCommand {
     }
 
     private static func run(_ given: Arguments) throws(PipelineError) -> Int32 {
-        try Service(path: given.text("file") ?? "", read: read).run()
+        try Service.run(path: given.text("file") ?? "", read: read)
         return CommandLineTool.Status.done
     }
 

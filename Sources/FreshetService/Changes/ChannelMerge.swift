@@ -54,7 +54,7 @@ struct ChannelMerge {
                 continue
             }
             do {
-                try configuration.fixed.publish.check(definition)
+                try configuration.publish.check(definition)
                 return definition
             } catch {
                 guard definition.srtPassphrase != nil, !requested.contains("srt-passphrase") else {

@@ -97,7 +97,8 @@ final class Channel {
             if run == nil { resetOutputs() } else if run?.isStopping == true { run?.isOutdated = true }
         }
         // A channel that has ended stays so, unless something new is asked of it.
-        if isChanged || run == nil && status.state == .failed { schedule.reset() }
+        let restartsNow = status.state == .failed || former.restart != .always && next.restart == .always
+        if isChanged || run == nil && restartsNow { schedule.reset() }
         handle.status = status
         return isChanged
     }
@@ -107,6 +108,13 @@ final class Channel {
         guard run != nil, !Set(next.plan.keyFiles).isSubset(of: definition.plan.keyFiles) else { return nil }
         let known = definition.plan.allStages.flatMap(KeyFiles.problems)
         return next.plan.allStages.flatMap(KeyFiles.problems).first { !known.contains($0) }
+    }
+
+    /// Why a key or token file of `next` cannot be used, whose content has changed since the run has read it.
+    func changedKeyProblem(of next: ChannelDefinition) -> String? {
+        guard let changed = run?.keys.changedPaths, !changed.isEmpty else { return nil }
+        return next.plan.allStages.filter { KeyFileWatch.paths(of: $0).contains(where: changed.contains) }
+            .flatMap(KeyFiles.problems).first
     }
 
     /// Gives the run the stages of the definition, and replaces those that are outdated.
@@ -162,13 +170,9 @@ final class Channel {
         return status.state == .waiting || lacksPublisher && !definition.plan.has(.playsBackup)
     }
 
-    /// Restarts the stages whose key or token files have changed, if all can be used; returns whether it does.
+    /// Restarts the stages whose key or token files have changed; returns whether it does.
     func reloadKeys() -> Bool {
         guard let paths = run?.keys.changedPaths, !paths.isEmpty, run?.isStopping == false else {
-            return false
-        }
-        if let problem = definition.plan.allStages.flatMap(KeyFiles.problems).first {
-            reporter.log(.error, "its keys are not reloaded: \(problem)")
             return false
         }
         for path in paths { reporter.log(.info, "\(path) has changed; restarting what uses it") }
@@ -363,6 +367,7 @@ final class Channel {
         }
         guard let sample, let hosted = run?.hosted, run?.isStopping == false else { return set(status.state) }
         run?.keys.noteNewFiles()
+        if let url = hosted.host.takeNewJoinURL() { reporter.log(.info, "join with \(url)") }
         updateOutputs(hosted.outputs)
         status.sourceError = sample.sourceProblem
         status.backupError = sample.backupProblem

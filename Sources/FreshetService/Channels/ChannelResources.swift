@@ -37,12 +37,11 @@ final class ChannelResources {
     private var loops: [SharedLoop] = []
 
     init(_ configuration: ServiceConfiguration) throws(PipelineError) {
-        let fixed = configuration.fixed
         rewindFolders = RewindFolders(statePath: configuration.defaultStatePath)
         do { wakeup = try Wakeup() } catch { throw PipelineError(.failure, error.description) }
         hooks = HookRunner(log: log)
         publishing = Publishing(log: log, wakeup: wakeup)
-        threadLimit = fixed.threadCount ?? HTTPService.defaultLoopCount
+        threadLimit = configuration.threadCount ?? HTTPService.defaultLoopCount
         server = ServerHandle(admission: admission)
     }
 
@@ -61,6 +60,9 @@ final class ChannelResources {
         loops.append(loop)
         return loop
     }
+
+    /// Asks each of those threads for a sign of life.
+    func probeLoops(at now: Instant) -> [LivenessProbe] { loops.map { $0.probe(at: now) } }
 
     /// The routes for the clients of a channel that has a `limit` of its own.
     func routes(for definition: ChannelDefinition, limit: ClientLimit) -> StreamRoutes {

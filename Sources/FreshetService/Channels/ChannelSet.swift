@@ -52,7 +52,9 @@ final class ChannelSet {
     func prepare(_ configuration: ServiceConfiguration) throws(PipelineError) -> ChannelLineup {
         let lineup = try editor.lineup(for: configuration)
         for definition in lineup.channels {
-            guard let problem = channel(definition.name)?.keyProblem(of: definition) else { continue }
+            guard let channel = channel(definition.name),
+                let problem = channel.keyProblem(of: definition) ?? channel.changedKeyProblem(of: definition)
+            else { continue }
             throw .usage("channel \(definition.name): \(problem)", at: definition.value.location)
         }
         let needsKey =
@@ -78,11 +80,19 @@ final class ChannelSet {
         let order = Dictionary(uniqueKeysWithValues: lineup.channels.enumerated().map { ($1.name, $0) })
         var (added, changed, removed) = (0, 0, 0)
         resources.channelCount = lineup.channels.count
-        for channel in present where order[channel.definition.name] == nil {
-            let isForbidden = groups[channel.definition.name].map { configuration.udpxy?.allows($0) != true }
-            guard isForbidden ?? (channel.definition.origin != .list) else { continue }
-            channel.isRemoved = true
-            removed += 1
+        var groupCount = 0
+        for channel in present
+        where order[channel.definition.name] == nil && channel.definition.origin != .list {
+            if let group = groups[channel.definition.name], let proxy = configuration.udpxy,
+                proxy.allows(group),
+                groupCount < proxy.groupLimit, let definition = try? proxy.channel(of: group)
+            {
+                groupCount += 1
+                if channel.replace(by: definition) { changed += 1 }
+            } else {
+                channel.isRemoved = true
+                removed += 1
+            }
         }
         for definition in lineup.channels {
             let isNew = channel(definition.name) == nil
@@ -160,6 +170,11 @@ final class ChannelSet {
     private func put(_ definition: ChannelDefinition) -> Bool {
         groups[definition.name] = nil
         opened.remove(definition.name)
+        if let sandbox = resources.log.sandbox,
+            let warning = definition.keptPaths.lazy.compactMap(sandbox.warning(aboutKeeping:)).first
+        {
+            resources.log.write(.warning, warning, channel: definition.name)
+        }
         if let channel = byName[definition.name] { return channel.replace(by: definition) }
         let channel = Channel(definition, resources)
         channels.append(channel)
@@ -187,7 +202,7 @@ final class ChannelSet {
         for channel in present {
             channel.protect(
                 isClosed: access.isClosed(channel: channel.definition.name),
-                servicePassphrase: configuration.fixed.publish.srtOptions.passphrase)
+                servicePassphrase: configuration.publish.srtOptions.passphrase)
         }
         let named = Dictionary(uniqueKeysWithValues: present.map { ($0.definition.name, $0.handle) })
         directory.publish(configuration, channels: present.map(\.handle), named: named, access: access)

@@ -8,7 +8,7 @@ struct SRTDirectory: SRTChannels {
 
     var isStopping: Bool { channels.contents.withLock { $0.lastTurn == nil } }
 
-    var srtOptions: SRTOptions { channels.contents.withLock { $0.configuration.fixed.publish.srtOptions } }
+    var srtOptions: SRTOptions { channels.contents.withLock { $0.configuration.publish.srtOptions } }
 
     func srtChannel(_ name: String) -> SRTChannel? {
         guard let status = channels[name]?.status else { return nil }

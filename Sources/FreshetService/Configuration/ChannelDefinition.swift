@@ -140,6 +140,12 @@ struct ChannelDefinition: Sendable {
         redaction = Redaction(plan.pipeline.stages)
     }
 
+    /// The paths of its recordings, its cache and its SDP file.
+    var keptPaths: [String] {
+        let others = plan.allStages.flatMap(\.argumentTexts).filter { ["cache", "sdp"].contains($0.name) }
+        return recordedPaths + others.map(\.text).filter { !$0.isEmpty }
+    }
+
     /// True when it is closed, or has a recording that may be from a time when it was.
     var usesTokens: Bool { access == .token || plan.rewindStage != nil }
 

@@ -3,61 +3,50 @@ import FreshetCore
 
 /// A part of a channel. A change of a setting may restart the parts that the setting belongs to, and no others.
 enum ChannelPart: CaseIterable {
-    /// Access, limits and labels, which restart nothing.
-    case policy
     /// Where the stream comes from, and how it is decoded and paced. Every output gets a new stream.
     case source
     case backup, http, recording, destinations, tree, renditions, announcement, cache
 
     /// What sends the channel's RTP stream, or describes it.
-    private static let senders: Set<ChannelPart> = [.destinations, .tree, .renditions, .announcement, .cache]
+    static let senders: Set<ChannelPart> = [.destinations, .tree, .renditions, .announcement, .cache]
     private static let trees: Set<ChannelPart> = [.tree, .announcement]
 
-    /// A setting of the source and of other parts restarts the source only in a channel whose source uses it.
-    private static let declarations: [(parts: Set<ChannelPart>, settings: [String])] = [
-        (
-            [.policy],
-            [
-                "clients", "http-buffer", "peers", "on-demand", "restart", "hook", "publish-key",
-                "srt-passphrase", "logo", "group", "number", "tvg-id", "tvg-name", "rewind-from",
-            ]
-        ),
-        ([.policy, .announcement], ["title"]),
-        (trees.union([.policy, .renditions, .cache]), ["access"]),
+    /// The options that channels take over from the commands, and that have no ``SettingDeclaration``.
+    private static let options: [(parts: Set<ChannelPart>, settings: [String])] = [
         (
             [.source],
             [
-                "source", "pipeline", "loop", "streams", "format", "timeout", "reconnect", "stay", "live",
-                "user-agent", "header", "input-options", "congestion", "fallback", "batch", "repair",
-                "multicast", "quality", "bridge", "no-forward", "uplink", "site", "standby", "from", "heal",
-                "heal-for", "transport", "secret", "pace", "speed", "filter",
+                "loop", "streams", "format", "live", "user-agent", "header", "input-options", "congestion",
+                "fallback", "repair", "multicast", "quality", "bridge", "no-forward", "uplink", "site",
+                "standby",
+                "from", "heal", "heal-for", "transport", "secret", "pace", "speed", "filter",
             ]
         ),
         ([.source, .recording], ["transcode", "video-rate", "audio-rate", "size"]),
         (
             senders.union([.source]),
-            [
-                "latency", "interface", "fec", "history", "mux-rate", "smoothing", "ts-packets", "sign",
-                "encrypt",
-                "stripes",
-            ]
+            ["history", "mux-rate", "smoothing", "ts-packets", "sign", "encrypt", "stripes"]
         ),
         ([.source, .backup, .destinations], ["ca-file", "insecure"]),
         ([.backup], ["backup", "backup-after"]),
-        ([.http], ["http"]),
-        ([.recording], ["record", "duration", "segment", "index", "keep-size", "rewind"]),
-        ([.destinations, .announcement], ["to", "ttl", "sdp", "plain"]),
-        (trees, ["tree", "name", "listen", "wait-viewers", "token", "require-token", "island", "parity"]),
-        (trees.union([.source]), ["children", "token-file"]),
+        ([.recording], ["duration", "segment", "index", "keep-size"]),
+        ([.destinations, .announcement], ["ttl", "sdp"]),
+        (trees, ["name", "listen", "wait-viewers", "token", "require-token", "island", "parity"]),
         (trees.union([.source, .cache]), ["cache", "cache-size", "serve", "serve-rate", "linger"]),
-        (trees.union([.source, .cache, .recording]), ["keep"]),
         ([.renditions], ["renditions"]),
-        ([.announcement], ["announce"]),
     ]
 
-    /// The parts of each setting.
-    static let bySetting = Dictionary(
-        uniqueKeysWithValues: declarations.flatMap { parts, settings in settings.map { ($0, parts) } })
+    /// The parts of each setting. One of the source and of other parts restarts the source only if that uses it.
+    static let bySetting: [String: Set<ChannelPart>] = {
+        let declared = ([SettingDeclaration].channel + .channelOptions).map { declaration in
+            guard case .parts(let parts) = declaration.reload else {
+                return (declaration.name, Set<ChannelPart>())
+            }
+            return (declaration.name, parts)
+        }
+        let others = options.flatMap { parts, settings in settings.map { ($0, parts) } }
+        return Dictionary(uniqueKeysWithValues: declared + others)
+    }()
 
     /// True for a setting that an output other than HTTP uses, and that is no output itself.
     static func isOptionOfOutput(_ setting: String) -> Bool {

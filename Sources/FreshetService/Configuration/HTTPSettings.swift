@@ -3,7 +3,7 @@ import FreshetEngine
 import FreshetGateway
 import FreshetNet
 
-/// The settings of the HTTP server that a reload may change: `tls` and `trusted-proxies`.
+/// The settings of the HTTP server beside its address: `tls` and `trusted-proxies`.
 struct HTTPSettings: Sendable {
     /// `nil` without `tls`.
     private(set) var identity: TLSIdentity?

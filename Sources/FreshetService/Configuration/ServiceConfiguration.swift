@@ -14,15 +14,10 @@ package struct ServiceConfiguration: Sendable {
     static let channelLimit = 4096
     static let channelLimitText = "a service has at most \(channelLimit) channels"
 
-    /// What cannot change while the service runs.
-    struct Fixed: Equatable {
-        var listen: ListenAddress
-        /// The most threads for the channels' network loops; `nil`: by the number of processors.
-        var threadCount: Int?
-        var publish: PublishSettings
-    }
-
-    let fixed: Fixed
+    let listen: ListenAddress
+    /// The most threads for the channels' network loops; `nil`: by the number of processors.
+    let threadCount: Int?
+    let publish: PublishSettings
     /// The most HTTP clients of all channels together.
     let clientLimit: Int
     let http: HTTPSettings
@@ -75,10 +70,9 @@ package struct ServiceConfiguration: Sendable {
         self.locations = locations
         let http = try HTTPSettings(&settings)
         self.http = http
-        fixed = Fixed(
-            listen: try HTTPSettings.address(in: &settings, isSecure: http.identity != nil),
-            threadCount: try settings.integer("threads", in: 1...256),
-            publish: try PublishSettings(settings.take("publish")))
+        listen = try HTTPSettings.address(in: &settings, isSecure: http.identity != nil)
+        threadCount = try settings.integer("threads", in: 1...256)
+        publish = try PublishSettings(settings.take("publish"))
         clientLimit = try settings.integer("clients", in: 1...50_000) ?? 1000
         tokenSigner = try settings.value("token-signer") { text throws(StageError) in
             do { return try SignerKey(text) } catch {
@@ -104,7 +98,7 @@ package struct ServiceConfiguration: Sendable {
         let (api, proxy, list) = (settings.take("api"), settings.take("udpxy"), settings.take("channels"))
         let lists = settings.take("import")
         try settings.finish()
-        defaultStatePath = StateFile.defaultPath(ofServiceFile: path, listen: fixed.listen)
+        defaultStatePath = StateFile.defaultPath(ofServiceFile: path, listen: listen)
         statePath = defaultStatePath
         try readAPI(api)
         if let proxy { udpxy = try GroupProxy(proxy) }
@@ -157,46 +151,47 @@ package struct ServiceConfiguration: Sendable {
         for member in members {
             let channel = try ChannelDefinition(
                 member.name, at: member.location, member.value, from: .file(read))
-            try fixed.publish.check(channel)
+            try publish.check(channel)
             try channel.claimFiles(in: &writers)
             channels.append(channel)
         }
     }
 
-    /// The settings that a reload cannot change, each with a text of its value.
-    var fixedSettings: [(name: String, text: String)] {
-        let ports = [fixed.publish.rtmp, fixed.publish.srt].map { $0?.description ?? "" }
-        return [
-            ("tls", "\(fixed.listen.isSecure)"),
-            ("api.state-file", statePath == defaultStatePath ? "true" : statePath ?? "false"),
-            ("listen", fixed.listen.url(port: fixed.listen.port)), ("threads", "\(fixed.threadCount ?? 0)"),
-            ("publish", ports.joined(separator: " ")),
-        ]
+    /// The settings that their declarations leave to a restart, each with its value.
+    var restartSettings: [(name: String, value: String)] {
+        [SettingDeclaration].ofService.compactMap { name, declaration in
+            guard case .restart(let value) = declaration.reload else { return nil }
+            return (name, value(self))
+        }
     }
 
     /// Throws when this file differs from the `running` one in what a reload cannot change.
     func checkReload(of running: ServiceConfiguration) throws(PipelineError) {
-        guard
-            let name = zip(fixedSettings, running.fixedSettings).first(where: { $0.text != $1.text })?.0.name
-        else { return }
-        let change = name == "tls" ? "be added or removed" : "change"
-        throw .usage(
-            "\(name) cannot \(change) in a reload; restart the service",
-            at: locations[String(name.prefix { $0 != "." })] ?? locations[""])
+        for (own, other) in zip(restartSettings, running.restartSettings) where own.value != other.value {
+            throw .usage(
+                "\(own.name) cannot change in a reload; restart the service",
+                at: locations[String(own.name.prefix { $0 != "." })] ?? locations[""])
+        }
+    }
+
+    /// The state file, in a form that is the same for every user. The default's name also names the rewind folder.
+    var stateIdentity: String {
+        let name = defaultStatePath.split(separator: "/").last ?? ""
+        return "\(name) \(statePath == defaultStatePath ? "true" : statePath ?? "false")"
     }
 
     /// What cannot run as it is, for `freshet check`. It looks at files and looks up names.
     package var warnings: [String] {
         var warnings = PipelineWarnings()
-        warnings.add(server: fixed.listen, of: "the service")
-        warnings.add(rtmp: fixed.publish.rtmp, srt: fixed.publish.srt, of: "the service")
+        warnings.add(server: listen, of: "the service")
+        warnings.add(rtmp: publish.rtmp, srt: publish.srt, of: "the service")
         for channel in channels { warnings.add(channel.plan.pipeline, of: "channel \(channel.name)") }
         for channel in imports.samples {
             warnings.add(channel.plan.pipeline, of: "\(channel.value.location)")
         }
-        let isSRTOpen = fixed.publish.srt.map { $0.host?.isLoopback != true } ?? false
+        let isSRTOpen = publish.srt.map { $0.host?.isLoopback != true } ?? false
         let exposure =
-            isSRTOpen && fixed.listen.isLoopback && fixed.publish.srtOptions.passphrase == nil
+            isSRTOpen && listen.isLoopback && publish.srtOptions.passphrase == nil
                 && access == .open
             ? [
                 "the service: HTTP is for this host only, but any host can read its channels by SRT; set srt-passphrase"
@@ -209,7 +204,7 @@ package struct ServiceConfiguration: Sendable {
 
     /// Why the pages of a channel with `peers` would not forward. A trusted proxy may add the TLS.
     var peerWarnings: [String] {
-        let isPlain = !fixed.listen.isSecure && !fixed.listen.isLoopback && http.proxies.isEmpty
+        let isPlain = !listen.isSecure && !listen.isLoopback && http.proxies.isEmpty
         guard isPlain else { return [] }
         return channels.filter(\.plan.hasPeers).map { "channel \($0.name): \(PeerSettings.plainHTTPWarning)" }
     }
@@ -221,8 +216,8 @@ package struct ServiceConfiguration: Sendable {
         let imported = imports.channels.map {
             "\($0.name): \(Redaction.location($0.source)), from \($0.location.file):\($0.location.line)"
         }
-        let head = "\(count) at \(fixed.listen.summary(port: fixed.listen.port))"
-        let ports = [("RTMP", fixed.publish.rtmp), ("SRT", fixed.publish.srt)].compactMap { name, address in
+        let head = "\(count) at \(listen.summary(port: listen.port))"
+        let ports = [("RTMP", publish.rtmp), ("SRT", publish.srt)].compactMap { name, address in
             address.map { "\(name) publishers at \($0)" }
         }
         return ([head] + ports + channels.map { "\($0.name): \($0.shownStages)" } + imported).joined(

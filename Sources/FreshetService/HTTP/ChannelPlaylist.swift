@@ -91,7 +91,7 @@ struct ChannelPlaylist {
     private var base: String {
         let (host, scheme) = (request.host, request.isSecure ? "https" : "http")
         let isPlain = host.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_:[]".contains($0)) }
-        let listen = configuration.fixed.listen
+        let listen = configuration.listen
         return configuration.publicURL
             ?? (isPlain && !host.isEmpty ? "\(scheme)://\(host)/" : listen.url(port: listen.port))
     }

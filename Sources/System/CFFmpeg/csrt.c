@@ -49,8 +49,6 @@ enum {
 };
 
 struct csrt_listener {
-    // The UDP socket of the first address, which libsrt owns; -1 before there is one.
-    int first_descriptor;
     int epoll;
     csrt_access_control access;
     void *owner;
@@ -101,9 +99,7 @@ static void share_port(int descriptor, int is_shared) {
     setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &is_shared, sizeof is_shared);
 }
 
-// Returns a UDP socket at `address`, or a negative errno value. The socket `beside`, unless it is -1, shares its port
-// only during this call, so that other programs still find the port taken.
-static int bound_socket(struct csrt_address address, uint32_t scope, int beside) {
+int csrt_bind(struct csrt_address address, uint32_t scope, int beside, bool is_exclusive) {
     bool is_v4 = address.high == 0 && address.low >> 32 == 0xFFFF;
     int descriptor = socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) return -errno;
@@ -125,6 +121,7 @@ static int bound_socket(struct csrt_address address, uint32_t scope, int beside)
     }
     result = result == 0 ? descriptor : -errno;
     if (beside >= 0) share_port(beside, 0);
+    if (beside >= 0 && is_exclusive) share_port(descriptor, 0);
     if (result < 0) close(descriptor);
     return result;
 }
@@ -142,7 +139,7 @@ static int listen_callback(void *opaque, SRTSOCKET socket, int version, const st
 struct csrt_listener *csrt_listener_create(csrt_access_control access, void *owner) {
     struct csrt_listener *listener = malloc(sizeof *listener);
     if (listener == NULL) return NULL;
-    *listener = (struct csrt_listener){-1, library.srt_epoll_create(), access, owner};
+    *listener = (struct csrt_listener){library.srt_epoll_create(), access, owner};
     if (library.srt_epoll_set(listener->epoll, SRT_EPOLL_ENABLE_EMPTY) >= 0) return listener;
     csrt_listener_free(listener);
     return NULL;
@@ -153,9 +150,7 @@ void csrt_listener_free(struct csrt_listener *listener) {
     free(listener);
 }
 
-int32_t csrt_listen(struct csrt_listener *listener, struct csrt_address address, uint32_t scope) {
-    int descriptor = bound_socket(address, scope, listener->first_descriptor);
-    if (descriptor < 0) return descriptor;
+int32_t csrt_listen(struct csrt_listener *listener, int descriptor) {
     SRTSOCKET socket = library.srt_create_socket();
     // Accepted sockets inherit these. With SRTO_REUSEADDR, libsrt would share the port with FFmpeg's sockets.
     // It drops unacknowledged packets 2 s after their latency, so that a sender can stop before that.
@@ -165,7 +160,6 @@ int32_t csrt_listen(struct csrt_listener *listener, struct csrt_address address,
     } else if (library.srt_bind_acquire(socket, descriptor) == 0
                && library.srt_listen_callback(socket, listen_callback, listener) == 0
                && library.srt_listen(socket, BACKLOG) == 0) {
-        if (listener->first_descriptor < 0) listener->first_descriptor = descriptor;
         return socket;
     }
     int error = 0;

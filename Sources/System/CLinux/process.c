@@ -8,6 +8,7 @@
 #include <sched.h>
 #include <sys/prctl.h>
 #include <sys/random.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 int clinux_pipe(int ends[2]) { return pipe2(ends, O_CLOEXEC) == 0 ? 0 : -errno; }
@@ -40,6 +41,16 @@ void clinux_prepare_service(void) {
     prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     // A fixed threshold keeps pools and rings in mappings of their own, which go back to the system when a channel stops.
     mallopt(M_MMAP_THRESHOLD, 512 * 1024);
+}
+
+int clinux_thread_id(void) { return gettid(); }
+
+int clinux_unix_accept(int listener) { return accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC); }
+
+int64_t clinux_peer_user(int descriptor) {
+    struct ucred peer;
+    if (getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) != 0) return -errno;
+    return peer.uid;
 }
 
 int clinux_name_this_thread(const char *name) {

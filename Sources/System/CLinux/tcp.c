@@ -11,7 +11,14 @@
 
 static int or_errno(ssize_t result) { return result < 0 ? -errno : (int)result; }
 
-int clinux_tcp_listen(const struct clinux_address *address) {
+static void share_port(int descriptor, const int *others, size_t other_count, int is_shared) {
+    for (size_t index = 0; index < other_count; index++) {
+        setsockopt(others[index], SOL_SOCKET, SO_REUSEPORT, &is_shared, sizeof is_shared);
+    }
+    if (other_count > 0) setsockopt(descriptor, SOL_SOCKET, SO_REUSEPORT, &is_shared, sizeof is_shared);
+}
+
+int clinux_tcp_listen(const struct clinux_address *address, const int *replaced, size_t replaced_count) {
     int family = clinux_address_family(address);
     int descriptor = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (descriptor < 0) return -errno;
@@ -21,14 +28,14 @@ int clinux_tcp_listen(const struct clinux_address *address) {
     if (family == AF_INET6) setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     // Accepted sockets inherit it.
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    share_port(descriptor, replaced, replaced_count, 1);
+    int result = or_errno(bind(descriptor, (const struct sockaddr *)address->bytes, address->length));
     // The kernel reduces the backlog to net.core.somaxconn, which may be above the constant SOMAXCONN.
-    if (bind(descriptor, (const struct sockaddr *)address->bytes, address->length) == 0
-        && listen(descriptor, INT_MAX) == 0) {
-        return descriptor;
-    }
-    int error = errno;
+    if (result == 0) result = or_errno(listen(descriptor, INT_MAX));
+    share_port(descriptor, replaced, replaced_count, 0);
+    if (result == 0) return descriptor;
     close(descriptor);
-    return -error;
+    return result;
 }
 
 int clinux_tcp_accept(int listener, struct clinux_address *peer) {

@@ -279,7 +279,7 @@ import Testing
         try await wait(for: "its refusal: \(earlier.errors)", within: 30) { earlier.errors.contains("token") }
         try await earlier.stop()
         try FileManager.default.removeItem(atPath: scratch.file("other"))
-        try await served.reload(file, until: "[b] its keys are not reloaded")
+        try await served.reload(file, until: "channel b: ")
         #expect(served.process.errors.ranges(of: "has changed; restarting").count == 1)
         #expect(try await served.process.stop().status == 0)
     }

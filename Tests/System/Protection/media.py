@@ -235,10 +235,10 @@ def check_names_what_needs_a_restart(live):
         return re.findall(r"(\S+) differs from the running", said)
 
     service = live.serve({"channels": {}})
-    live.write({"channels": {"a": "udp://127.0.0.1:5004"}, "clients": 5})
+    live.write({"channels": {"a": "udp://127.0.0.1:5004"}, "clients": 5, "listen": 8081})
     assert warnings() == []
-    live.write({"listen": 8081, "publish": {"rtmp": 1935}})
-    assert warnings() == ["listen", "publish"]
+    live.write({"threads": 3, "api": {"state-file": False}})
+    assert warnings() == ["threads", "api.state-file"]
     service.kill()
     service.wait()
     assert warnings() == []

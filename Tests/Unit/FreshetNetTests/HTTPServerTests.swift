@@ -37,7 +37,8 @@ import Testing
 
     @Test func `connections of one address that say nothing leave space for those of others`() throws {
         let server = try HTTPServer(
-            address: "127.0.0.1", port: 0, policy: .init(connectionLimit: 10), handler: NotFound())
+            HTTPServer.listen(address: "127.0.0.1", port: 0), policy: .init(connectionLimit: 10),
+            handler: NotFound())
         defer { server.stop() }
         var descriptors: [Int32] = []
         defer { for descriptor in descriptors { close(descriptor) } }
@@ -56,7 +57,8 @@ import Testing
         async throws
     {
         let server = try HTTPServer(
-            address: "127.0.0.1", port: 0, policy: .init(connectionLimit: connectionLimit), loopCount: 3,
+            HTTPServer.listen(address: "127.0.0.1", port: 0), policy: .init(connectionLimit: connectionLimit),
+            loopCount: 3,
             handler: CheckedHandler())
         defer { server.stop() }
         try await body(server)
@@ -158,7 +160,8 @@ import Testing
             setenv("OPENSSL_CONF", scratch.file("openssl.cnf"), 1)
             let identity = try TLSIdentity(certificatePath: files.chain, keyPath: files.key)
             let server = try HTTPServer(
-                address: "127.0.0.1", port: 0, policy: .init(connectionLimit: 10, identity: identity),
+                HTTPServer.listen(address: "127.0.0.1", port: 0),
+                policy: .init(connectionLimit: 10, identity: identity),
                 handler: NotFound())
             for version in ["1.2", "1.3"] {
                 let curl = [

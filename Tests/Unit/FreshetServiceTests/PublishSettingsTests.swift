@@ -42,16 +42,12 @@ import Testing
         #expect(error?.message.contains("needs a port") == true)
     }
 
-    @Test func `a new key restarts nothing, and a new port needs a restart`() throws {
+    @Test func `a new key restarts nothing`() throws {
         let running = try configuration(file(published))
         let rekeyed = try configuration(file("source: 'publish', 'publish-key': 'other'"))
         #expect(rekeyed.channels[0].runsLike(running.channels[0]) && running.channels[0].restart == .always)
         #expect(
             !running.diagram.contains("open-sesame") && running.diagram.contains("RTMP publishers at *:1935"))
-        let error = #expect(throws: PipelineError.self) {
-            try configuration(file(published, port: "1936")).checkReload(of: running)
-        }
-        #expect(error?.message.hasPrefix("publish cannot change") == true)
     }
 
     @Test func `check warns of two users of the port`() throws {

@@ -24,15 +24,12 @@ import Testing
         #expect(error?.message.contains("too-short") == false)
     }
 
-    @Test func `a reload may change the options, but not the port`() throws {
+    @Test func `a reload may change the options`() throws {
         let running = try configuration("{ publish: { srt: 8890 } }")
         let next = try configuration(
             "{ publish: { srt: 8890, 'srt-latency': 500, 'srt-passphrase': 'correct horse' } }")
         try next.checkReload(of: running)
-        #expect(next.fixed.publish.srtOptions.latency == .milliseconds(500))
+        #expect(next.publish.srtOptions.latency == .milliseconds(500))
         #expect(SafeText.line("it is correct horse") == "it is ***")
-        #expect(throws: PipelineError.self) {
-            try configuration("{ publish: { srt: 8891 } }").checkReload(of: running)
-        }
     }
 }

@@ -13,7 +13,7 @@ func configuration(_ text: String) throws(PipelineError) -> ServiceConfiguration
 @Suite struct ServiceConfigurationTests {
     @Test func `a file needs no more than a source, and listens on the loopback`() throws {
         let read = try configuration("\u{FEFF}{ channels: { news: 'rtp://239.77.1.1:5004' } }\r\n")
-        #expect(read.fixed.listen == ListenAddress(loopbackPort: 8080))
+        #expect(read.listen == ListenAddress(loopbackPort: 8080))
         #expect(read.channels.map(\.name) == ["news"])
         #expect(read.channels[0].restart == .always)
     }
@@ -84,10 +84,12 @@ func configuration(_ text: String) throws(PipelineError) -> ServiceConfiguration
         #expect(caches.map { $0.duration("keep") } == [.seconds(7200)])
     }
 
-    @Test func `a reload cannot move the server`() throws {
+    @Test func `a reload can move the server, and cannot change the threads`() throws {
         let running = try configuration("{ listen: 8080 }")
-        try configuration("{ listen: 'http://127.0.0.1:8080', log: 'json' }").checkReload(of: running)
-        let moved = try configuration("{ listen: 8081 }")
-        #expect(throws: PipelineError.self) { try moved.checkReload(of: running) }
+        try configuration("{ listen: '*:8081', publish: { rtmp: 1935 } }").checkReload(of: running)
+        let error = #expect(throws: PipelineError.self) {
+            try configuration("{ listen: 8080, threads: 3 }").checkReload(of: running)
+        }
+        #expect(error?.message == "threads cannot change in a reload; restart the service")
     }
 }

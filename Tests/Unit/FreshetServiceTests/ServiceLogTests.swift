@@ -16,4 +16,12 @@ import Testing
             log.line(.info, "\"a\"", channel: nil, at: time)
                 == #"{"time":"1970-01-02T00:00:00.007Z","level":"info","message":"\"a\""}"# + "\n")
     }
+
+    @Test func `the journal gets a priority, and no time`() {
+        let log = ServiceLog(isJournal: true)
+        #expect(log.line(.info, "started", channel: "a", at: .now) == "<6>[a] started\n")
+        #expect(log.line(.error, "no", channel: nil, at: .now) == "<3>freshet: error: no\n")
+        log.format = .json
+        #expect(log.line(.warning, "no", channel: nil, at: .now).hasPrefix("<4>{"))
+    }
 }

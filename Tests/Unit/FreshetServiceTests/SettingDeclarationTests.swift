@@ -43,7 +43,8 @@ import Testing
     private func effect(of file: String) throws -> String {
         let read = try configuration(file)
         let values: [Any?] = [
-            read.fixed, read.access, read.clientLimit, read.browserTranscodeLimit, read.logFormat,
+            read.listen, read.threadCount, read.publish, read.access, read.clientLimit,
+            read.browserTranscodeLimit, read.logFormat,
             read.logLevel,
             read.udpxy?.groupLimit, read.sites.table.sites,
             read.channels.map { ($0.stagesText, $0.linger, $0.plan.hasPeers) },

@@ -8,7 +8,7 @@ internal import Synchronization
 package final class RunHost: Sendable {
     private struct Tree {
         weak var service: CoordinatorService?
-        var url: ControlURL
+        let local: LocalTrees.Tree
     }
 
     /// Where `channel-serve` puts the stream.
@@ -82,16 +82,22 @@ package final class RunHost: Sendable {
         }
     }
 
-    /// A stage has opened a tree, whose viewers join at `url`.
-    func noteTree(_ service: CoordinatorService, url: ControlURL) {
-        opened.withLock { $0 = Tree(service: service, url: url) }
+    /// A stage has opened a tree.
+    func noteTree(_ service: CoordinatorService, _ local: LocalTrees.Tree) {
+        opened.withLock { $0 = Tree(service: service, local: local) }
+    }
+
+    /// The tree's join URL, if a change of this host's address has changed it since the last call.
+    package func takeNewJoinURL() -> String? {
+        opened.withLock { $0?.service == nil ? nil : $0?.local }?.followAddress()?.description
     }
 
     /// The tree that a stage has opened, while its coordinator runs.
     package var tree: (service: CoordinatorService, name: String, joinURL: String)? {
         opened.withLock { tree in
             guard let tree, let service = tree.service else { return nil }
-            return (service, tree.url.name, "\(tree.url)")
+            let url = tree.local.url
+            return (service, url.name, "\(url)")
         }
     }
 }

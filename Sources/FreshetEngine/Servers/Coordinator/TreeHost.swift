@@ -26,6 +26,9 @@ final class TreeHost {
     private var service: CoordinatorService?
     private var closing: BackgroundJob<Void>?
     private var warningDeadline = Instant.zero
+    /// For a coordinator of its own that listens on all addresses. A service follows the address itself, also while no
+    /// packets come.
+    private var monitor: InterfaceMonitor?
     private let fileRule: FileRule
     private let runHost: RunHost?
 
@@ -92,6 +95,7 @@ final class TreeHost {
         guard isOwn, rendition == .source else { return }
         let keyPath = arguments.text("key-file")
         let signer = keyPath.isEmpty ? nil : try KeyFiles.signer(at: keyPath, rule: fileRule)
+        if address.isAny, runHost == nil { monitor = InterfaceMonitor() }
         var options = CoordinatorOptions()
         // It goes with its source.
         options.tree.awaitsNextStream = false
@@ -118,20 +122,23 @@ final class TreeHost {
             sourceToken = try service.sourceURL(name: url.name).sourceToken
             self.service = service
             if let warning = service.addressWarning { context.report(.notice(warning)) }
-            runHost?.noteTree(service, url: url)
         } catch { throw error.isUsage ? .usage(error.message) : .failure(error.message) }
         local = LocalTrees.Tree(url: url, sourceToken: sourceToken, address: address)
         LocalTrees[name: url.name, listen: arguments.text("listen")] = local
+        if let service, let local { runHost?.noteTree(service, local) }
         // A service's log is kept, and must not hold the token.
         let line = "join with \(url)"
         context.report(.notice(runHost == nil ? SafeText.exempt(line) : line))
     }
 
-    /// Reports the connections that its own coordinator has turned away.
-    func reportWarning(context: inout StageContext) {
+    /// Reports the connections that its own coordinator has turned away, and a new join URL.
+    func reportChanges(context: inout StageContext) {
         guard context.now >= warningDeadline else { return }
         warningDeadline = context.now + .seconds(1)
         if let warning = service?.nextWarning(at: context.now) { context.report(.notice(warning)) }
+        if monitor?.drain() == true, let moved = local?.followAddress() {
+            context.report(.notice(SafeText.exempt("join with \(moved)")))
+        }
     }
 
     /// Where the source itself connects. Loopback outlasts a change of this host's address.

@@ -1,6 +1,6 @@
 package import FreshetCore
 internal import FreshetMedia
-internal import FreshetNet
+package import FreshetNet
 internal import Synchronization
 
 /// One RTMP port and one thread for all streams of a ``PublishDirectory``. It stops when it is released.
@@ -12,15 +12,30 @@ package final class RTMPServer {
         init() throws(SystemCallError) { wakeup = try Wakeup() }
     }
 
+    /// Where it takes connections.
+    package let listener: TCPListener
     private let control: Control
     private let thread: LoopThread
 
+    /// Opens `address` for a server. The address may overlap with those of the `replaced` listeners.
+    package static func listen(at address: PublishAddress, replacing replaced: [TCPListener] = [])
+        throws(StageError) -> TCPListener
+    {
+        do { return try TCPListener(address.host, port: address.port, replacing: replaced) } catch {
+            throw .failure("RTMP \(error.message)")
+        }
+    }
+
     /// Listens at `address`.
-    package init(at address: PublishAddress, directory: PublishDirectory) throws(StageError) {
-        let (listener, control): (TCPListener, Control)
-        do throws(SystemCallError) {
-            (listener, control) = (try TCPListener(address.host, port: address.port), try Control())
-        } catch { throw .failure("RTMP \(error.message)") }
+    package convenience init(at address: PublishAddress, directory: PublishDirectory) throws(StageError) {
+        try self.init(try RTMPServer.listen(at: address), directory: directory)
+    }
+
+    /// Serves at `listener`.
+    package init(_ listener: TCPListener, directory: PublishDirectory) throws(StageError) {
+        let control: Control
+        do { control = try Control() } catch { throw .failure("RTMP \(error.message)") }
+        self.listener = listener
         let thread = LoopThread(name: "freshet-rtmp") {
             do throws(SystemCallError) {
                 let loop = try RTMPLoop(listener, directory: directory, wakeup: control.wakeup)

@@ -67,6 +67,6 @@ final class SRTAddresses {
             )
         }
         let (high, low) = address.mapped
-        sockets[address] = try listener.listen(at: (high, low, port), scope: 0, name: address.description)
+        sockets[address] = try listener.listen(at: (high, low, port), name: address.description)
     }
 }

@@ -1,6 +1,6 @@
 package import FreshetCore
 package import FreshetGateway
-internal import FreshetMedia
+package import FreshetMedia
 internal import FreshetNet
 internal import Glibc
 internal import Synchronization
@@ -40,14 +40,15 @@ package final class SRTServer {
     private let gateway: ServerHandle
     private let thread: LoopThread
 
-    /// Listens at `address`. `gateway` reports that the stream of one of the `channels` has grown.
+    /// Serves at the `port` that was opened for `address`. `gateway` reports that the stream of one of the `channels` has
+    /// grown, to one server at a time.
     package init(
-        at address: PublishAddress, channels: any SRTChannels, points: PublishDirectory,
+        _ port: SRTPort, at address: PublishAddress, channels: any SRTChannels, points: PublishDirectory,
         gateway: ServerHandle
     ) throws(StageError) {
         let signal = Signal()
         let handshakes = SRTHandshakes(channels: channels, points: points, wake: signal.raise)
-        let listener = try SRTServer.listen(at: address, access: handshakes)
+        let listener = try SRTListener(port, access: handshakes)
         let thread = LoopThread(name: "freshet-srt") {
             listener.withOwnLog {
                 let addresses =
@@ -71,13 +72,15 @@ package final class SRTServer {
         thread.join()
     }
 
-    private static func listen(at address: PublishAddress, access: SRTHandshakes) throws(StageError)
-        -> SRTListener
+    /// Opens `address` for a server. The address may overlap with that of the `replaced` port.
+    package static func listen(at address: PublishAddress, replacing replaced: SRTPort?) throws(StageError)
+        -> SRTPort
     {
-        func listen(at host: SocketAddress) throws(StageError) -> SRTListener {
+        func listen(at host: SocketAddress) throws(StageError) -> SRTPort {
             let (high, low) = host.mapped
-            return try SRTListener(
-                at: (high, low, address.port), scope: host.scope, name: address.description, access: access)
+            return try SRTPort(
+                at: (high, low, address.port), scope: host.scope, name: address.description,
+                replacing: replaced)
         }
         if let host = address.host { return try listen(at: host) }
         // A kernel may lack IPv6.

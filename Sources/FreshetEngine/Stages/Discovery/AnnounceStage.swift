@@ -52,7 +52,8 @@ struct AnnounceStage: Stage, ~Copyable {
     private let fileRule: FileRule
     private var announcers: [Announcer] = []
     private var trouble: String?
-    private var isAwaitingTree = false
+    /// The host of the tree's URL at the last start; `nil` without a tree.
+    private var announcedHost: String?
     private var monitor: OutputMonitor?
     private(set) var nextDeadline: Instant?
 
@@ -95,7 +96,8 @@ struct AnnounceStage: Stage, ~Copyable {
     mutating func start(context: inout StageContext) throws(StageError) {
         var tree = tree
         // In a channel the tree may have failed. Its groups are announced without it meanwhile.
-        isAwaitingTree = tree == nil && !arguments.text("name").isEmpty
+        announcedHost = tree?.host
+        let isAwaitingTree = tree == nil && !arguments.text("name").isEmpty
         if isAwaitingTree, monitor == nil {
             throw .usage("announce: no tree-send before it has name=\(arguments.text("name"))")
         }
@@ -189,7 +191,7 @@ struct AnnounceStage: Stage, ~Copyable {
     }
 
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {
-        if isAwaitingTree, tree != nil {
+        if let tree, tree.host != announcedHost {
             announcers = []
             try start(context: &context)
         }

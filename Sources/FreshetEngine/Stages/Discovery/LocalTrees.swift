@@ -6,15 +6,31 @@ internal import Synchronization
 enum LocalTrees {
     /// One of them.
     final class Tree: Sendable {
-        /// The join URL, and what a source shows beside it.
-        let url: ControlURL, sourceToken: String
+        /// The join URL, which follows this host's address.
+        var url: ControlURL { present.withLock { $0 } }
+        /// What a source shows beside it.
+        let sourceToken: String
         /// Where the coordinator listens.
         let address: SocketAddress
         /// The renditions that are being sent. The coordinator stays for them.
         let renditionCount = Atomic(0)
+        private let present: Mutex<ControlURL>
 
         init(url: ControlURL, sourceToken: String, address: SocketAddress) {
-            (self.url, self.sourceToken, self.address) = (url, sourceToken, address)
+            present = Mutex(url)
+            self.sourceToken = sourceToken
+            self.address = address
+        }
+
+        /// Returns the new URL if this host has got its address after the start, or has another one now.
+        func followAddress() -> ControlURL? {
+            guard address.isAny else { return nil }
+            let hosts = NetworkInterface.outsideAddresses(address.family).map(\.host)
+            return present.withLock { url in
+                guard let host = hosts.first, !hosts.contains(url.host) else { return nil }
+                url.host = host
+                return url
+            }
         }
     }
 

@@ -148,7 +148,7 @@ struct TreeSendStage: Stage, ~Copyable {
     ) throws(StageError) {
         cache?.member = driver?.node.tree?.node.member ?? .none
         cache?.serve(context: &context)
-        host.reportWarning(context: &context)
+        host.reportChanges(context: &context)
         // What nobody has waited for goes nowhere.
         if context.isStopping, !isAdmitted { return input.removeAll() }
         try destination.check(input, context: &context)

@@ -23,9 +23,12 @@ int csrt_load(char *message, size_t capacity);
 struct csrt_listener *csrt_listener_create(csrt_access_control access, void *owner);
 /// Only after its listening sockets are closed.
 void csrt_listener_free(struct csrt_listener *listener);
-/// Listens at `address`; `::` also takes IPv4. Further addresses may have the port of the first, which must stay open.
-/// Returns the listening socket, or a negative errno value.
-int32_t csrt_listen(struct csrt_listener *listener, struct csrt_address address, uint32_t scope);
+/// Returns a UDP socket at `address`, or a negative errno value; `::` also takes IPv4. The socket `beside`, unless it is
+/// -1, shares its port only during this call, so that other programs still find the port taken. So does the new socket if
+/// it `is_exclusive`.
+int csrt_bind(struct csrt_address address, uint32_t scope, int beside, bool is_exclusive);
+/// Listens at a `descriptor` of csrt_bind, and takes it over. Returns the listening socket, or a negative errno value.
+int32_t csrt_listen(struct csrt_listener *listener, int descriptor);
 /// The next connection of a listening socket whose handshake is complete, or -1.
 int32_t csrt_accept(int32_t socket);
 /// Adds `socket` to those that csrt_ready reports, or removes it.

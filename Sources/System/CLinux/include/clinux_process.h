@@ -23,6 +23,15 @@ int clinux_affinity_count(void);
 // Sets a process up for many pipelines, with memory that is resident only where it is used.
 void clinux_prepare_service(void);
 
+// The kernel's number of the calling thread.
+int clinux_thread_id(void);
+
+// The next connection of a Unix socket, which does not block and is closed on exec; -1 if there is none.
+int clinux_unix_accept(int listener);
+
+// The user of the process at the other end of a Unix socket, or a negative errno.
+int64_t clinux_peer_user(int descriptor);
+
 // Names the calling thread; the system shows 15 bytes.
 int clinux_name_this_thread(const char *name);
 

@@ -4,8 +4,9 @@
 
 #include "clinux.h"
 
-// A socket that listens at `address`. One of IPv6 takes IPv4 too.
-int clinux_tcp_listen(const struct clinux_address *address);
+// A socket that listens at `address`. One of IPv6 takes IPv4 too. The `replaced` listeners, which are about to be closed,
+// do not make the address count as taken.
+int clinux_tcp_listen(const struct clinux_address *address, const int *replaced, size_t replaced_count);
 // The next connection, without Nagle's delay.
 int clinux_tcp_accept(int listener, struct clinux_address *peer);
 // A socket that begins to connect to `peer`, without Nagle's delay. `local` may have no length.
