@@ -10,6 +10,13 @@ RUN scripts/setup --runtime && scripts/setup --package
 COPY . .
 RUN scripts/package --output /package
 
+FROM build AS archive
+RUN scripts/package --portable --output /portable
+
+# "docker build --target portable --output DIR ." writes the portable archive into DIR.
+FROM scratch AS portable
+COPY --from=archive /portable/ /
+
 # "docker build --target package --output DIR ." writes the Debian package into DIR.
 FROM scratch AS package
 COPY --from=build /package/ /

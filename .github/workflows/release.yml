@@ -1,5 +1,5 @@
-# A tag such as v0.4.0 makes a draft release with a Debian 12 package and a container image for each architecture.
-# If arm64 fails, the draft has only amd64, and says so.
+# A tag such as v0.4.0 makes a draft release with a Debian 12 package, a portable archive and a container image for each
+# architecture. If arm64 fails, the draft has only amd64, and says so.
 name: Release
 
 on:
@@ -35,10 +35,15 @@ jobs:
         run: |
           docker run --rm --init --volume "$PWD:/checkout:ro" swift:6.3-bookworm \
             sh -c 'cp -R /checkout /freshet && /freshet/scripts/test'
-      - name: Build the package and the image
+      - name: Build the package, the archive and the image
         run: |
           docker build --target package --output "$RUNNER_TEMP/release" .
+          docker build --target portable --output "$RUNNER_TEMP/release" .
           docker build --tag freshet --tag "freshet:${GITHUB_REF_NAME#v}" .
+      - name: Check that the archive remuxes on a system with glibc 2.35 and no FFmpeg
+        run: |
+          docker run --rm --volume "$RUNNER_TEMP/release:/release:ro" --volume "$PWD/media:/media:ro" ubuntu:22.04 \
+            sh -c 'tar -xf /release/freshet_*.tar.gz && freshet_*/bin/freshet send /media/clip.mp4 --to udp://127.0.0.1:5004'
       - name: Check that the image has the tag's version and serves
         run: |
           test "$(docker run --rm freshet --version)" = "freshet ${GITHUB_REF_NAME#v}"
