@@ -12,6 +12,8 @@ declare -A builds_of=(
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
     [recording]=release-build [recording-core]=release-build [protection]=release-build [protection-core]=release-build
+    [reload]=release-build [reload-core]=release-build [debian-build]=release-build
+    [systemd]="release-build debian-build" [portable]="release-build debian-build"
     [untimed]="system-build release-build" [network]="system-build release-build"
     [network-core]="system-build release-build" [suites]="system-build release-build"
 )
@@ -107,6 +109,7 @@ step-release-build() {
 }
 step-system-build() { test_build --build-tests; }
 step-races-build() { Tests/System/Scripts/races --build; }
+step-debian-build() { Tests/System/Debian/prepare "$release_program"; }
 step-example() { Tests/System/Scripts/example; }
 step-example-core() { scripts/ordinary-host Tests/System/Scripts/example.py .build/tests/debug/example-freshet; }
 step-fuzz() { scripts/fuzz --seconds 5; }
@@ -158,6 +161,10 @@ step-protection() {
 step-protection-core() {
     Tests/System/Protection/sweep.py "$release_program" 1 100 && Tests/System/Protection/past.py "$release_program" seed_{1,2,3}
 }
+step-reload() { Tests/System/Reload/sweep.py "$release_program" service channel refusals 1..60; }
+step-reload-core() { Tests/System/Reload/sweep.py "$release_program" listen tls publish.srt udpxy.limit refusals 1..4; }
+step-systemd() { Tests/System/Debian/systemd.py; }
+step-portable() { Tests/System/Debian/portable; }
 step-routers() { Tests/System/Routers/jobs.py "$release_program"; }
 step-readme() {
     scripts/ordinary-host scripts/demo && scripts/ordinary-host Tests/System/Scripts/readme.py "$release_program"
