@@ -6,7 +6,7 @@ oldest_glibc=2.35
 # Prints the glibc versions after the oldest that FILE cannot be loaded without.
 newer_glibc_versions() {
     readelf --version-info --wide "$1" | awk -v oldest="${oldest_glibc#2.}" '
-        $2 == "Name:" && $3 ~ /^GLIBC_(2\.|ABI)/ && $5 != "WEAK" {
+        $2 == "Name:" && $3 ~ /^GLIBC_(2\.|ABI)/ {
             split($3, numbers, ".")
             if ($3 ~ /ABI/ || numbers[2] > oldest) print $3
         }'
@@ -38,16 +38,21 @@ TEXT
 
 # Makes LIBRARY do without glibc 2.36, if arc4random is all that it needs of that.
 use_own_arc4random() {
-    local library=$1 symbols symbol section entry
+    local library=$1 symbols symbol section entry other field
     symbols=$(nm --dynamic --undefined-only --format=just-symbols "$library" | sed -n 's/@GLIBC_2\.36$//p')
     if [ -z "$symbols" ] || grep -qvxE 'arc4random(_buf)?' <<<"$symbols"; then return 0; fi
     for symbol in $symbols; do patchelf --clear-symbol-version "$symbol" "$library"; done
     patchelf --add-needed libarc4random.so "$library"
-    # patchelf leaves the version's entry in .gnu.version_r. With VER_FLG_WEAK in its vna_flags, the loader goes on without it.
-    read -r section entry < <(readelf --version-info --wide "$library" | awk '
-        $1 == "Addr:" { section = $4 }
-        $3 == "GLIBC_2.36" { print section, substr($1, 1, length($1) - 1) }')
-    printf '\2' | dd of="$library" bs=1 seek=$((section + entry + 4)) conv=notrunc status=none
+    # patchelf leaves the version's entry in .gnu.version_r. It gets the vna_hash and the vna_name of another entry for libc.
+    read -r section entry other < <(readelf --version-info --wide "$library" | tr -d : | awk '
+        $1 == "Addr" { section = $4 }
+        $4 == "File" { file = $5 }
+        file == "libc.so.6" && $2 == "Name" { if ($3 == "GLIBC_2.36") entry = $1; else other = $1 }
+        END { print section, entry, other }')
+    for field in 0 8; do
+        dd if="$library" of="$library" bs=1 count=4 skip=$((section + other + field)) seek=$((section + entry + field)) \
+            conv=notrunc status=none
+    done
 }
 
 # Prints the Debian package that has FILE. dpkg may know the file by its path outside /usr.

@@ -3,7 +3,7 @@ package import FreshetCore
 import Glibc
 import Synchronization
 
-/// A bound UDP socket for an ``SRTListener``. Opening it is what can fail, so a server does that before it changes anything.
+/// A bound UDP socket for an ``SRTListener``. Opening it can fail, so a reload does that before it changes anything.
 package final class SRTPort: Sendable {
     let address: MappedAddress
     /// What messages call it.

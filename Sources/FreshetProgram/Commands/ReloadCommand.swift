@@ -21,8 +21,10 @@ enum ReloadCommand {
     }
 
     private static func run(_ given: Arguments) throws(PipelineError) -> Int32 {
-        let client = ReloadClient(path: given.text("file") ?? "") { CheckCommand.warn([$0]) }
-        for line in try client.reload() { Terminal.print(line) }
+        // For systemctl reload, the journal has these lines from the service.
+        let isQuiet = Journal.isStandardError
+        let client = ReloadClient(path: given.text("file") ?? "") { if !isQuiet { CheckCommand.warn([$0]) } }
+        for line in try client.reload() where !isQuiet { Terminal.print(line) }
         return CommandLineTool.Status.done
     }
 }

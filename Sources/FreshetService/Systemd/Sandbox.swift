@@ -4,7 +4,7 @@ import Glibc
 
 /// What a systemd unit keeps from the service. It names the unit's setting that has caused an error.
 ///
-/// A unit cannot read its own settings, so they are inferred from its mounts. FFmpeg's and hooks' errors arrive as text, and
+/// A unit cannot read its own settings, so they are inferred from its mounts. FFmpeg's and hooks' errors arrive as text,
 /// so all errors are recognised by their text.
 struct Sandbox: Sendable {
     private struct Mount {

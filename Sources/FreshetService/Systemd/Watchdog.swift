@@ -8,7 +8,7 @@ import Synchronization
 final class Watchdog: Sendable {
     /// What the kernel says about a thread.
     enum Activity {
-        /// It runs, is stopped, or waits for a lock.
+        /// It runs, is stopped, or waits for a lock or a pipe.
         case other
         /// It waits in a system call that can be interrupted, such as a read from a network file system.
         case systemCall
@@ -20,7 +20,9 @@ final class Watchdog: Sendable {
             // The thread's name stands in parentheses before the state, and may have any character.
             switch stat.split(separator: ")").last?.split(separator: " ").first {
             case "D": self = .disk
-            case "S" where !waitChannel.contains("futex"): self = .systemCall
+            case "S"
+            where !["futex", "pipe", "fifo", "wait_for_partner"].contains(where: waitChannel.contains):
+                self = .systemCall
             default: self = .other
             }
         }

@@ -16,7 +16,7 @@ import sys
 import time
 import traceback
 
-from machine import REPOSITORY, UNIT_FILE, Machine, wait
+from machine import REPOSITORY, UNIT_FILE, Machine, children, wait
 
 PLAYING = "source: '/media/clip.ts', loop: true"
 URL = "http://127.0.0.1:8080"
@@ -40,7 +40,8 @@ def add_interface(machine, name, address):
 
 def make_certificate(machine, folder, key):
     machine.run(f"mkdir -p {folder}")
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "90", "-subj", "/CN=live.example.com",
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "90",
+                    "-subj", "/CN=live.example.com", "-addext", "subjectAltName=DNS:live.example.com",
                     "-keyout", machine.path(f"{folder}/{key}"), "-out", machine.path(f"{folder}/fullchain.pem")],
                    check=True, capture_output=True)
 
@@ -54,6 +55,7 @@ def guides_files_run(machine):
     # The guides for writing stages and filters need programs of their own.
     guides = sorted(path.name for path in (REPOSITORY / "docs/guides").glob("*.md") if not path.name.startswith("write-"))
     files = [text for guide in guides for text in blocks(guide, "json5") if re.match(r"// \S+\.json5\n", text)]
+    files = [text.replace("replace-this", "a-new") for text in files]
     assert len(files) > 8
     for text in [machine.run(f"cat {UNIT_FILE}"), *files]:
         machine.configure(text)
@@ -76,7 +78,8 @@ def guides_files_run(machine):
 
 def an_upgrade_keeps_the_recording(machine):
     machine.run("dpkg --install /prepared/released.deb")
-    machine.configure(f"{{ access: 'token', channels: {{ a: {{ {PLAYING}, record: 'a/%05d.ts', segment: 2, keep: '1d' }} }} }}")
+    machine.configure(f"""{{ access: 'token', api: {{ token: 'a-token' }},
+        channels: {{ a: {{ {PLAYING}, record: 'a/%05d.ts', segment: 2, keep: '1d' }} }} }}""")
     machine.run("systemctl enable --now freshet")
     folder = machine.path("/var/lib/freshet/a")
     wait("two segments", lambda: len(list(folder.glob("*.ts"))) > 2)
@@ -91,8 +94,12 @@ def an_upgrade_keeps_the_recording(machine):
     assert all(path.read_bytes() == content for path, content in finished.items())
     index = (folder / "a-index.csv").read_text()
     for path in folder.glob("*.ts"):
-        decoding = subprocess.run(["ffmpeg", "-v", "error", "-i", path, "-f", "null", "-"], capture_output=True, text=True)
-        assert path.name in index and (decoding.returncode, decoding.stderr) == (0, ""), (path, decoding.stderr, index)
+        assert path.name in index, index
+        # MPEG-TS is recorded as it comes, so a stop may fall within the last frame.
+        count = subprocess.getoutput(f"ffprobe -v quiet -select_streams v -show_packets {path}").count("[PACKET]")
+        whole = f"ffmpeg -v quiet -nostdin -i {path} -map 0:v -c copy -frames {count - 1} -f mpegts -"
+        decoding = subprocess.getstatusoutput(f"{whole} | ffmpeg -v error -i - -f null -")
+        assert count == 1 or decoding == (0, ""), (path, decoding)
     assert machine.journal("--priority warning") == ""
 
 
@@ -111,13 +118,16 @@ def start_and_reload_fail_with_the_reason(machine):
     said = machine.run(f"runuser -u nobody -- freshet reload {UNIT_FILE}", check=False)
     assert machine.status == 1 and "another user's" in said, said
     assert "started" in machine.journal() and "started" not in machine.journal("--priority notice")
+    machine.configure("{ access: 'token' }")
+    machine.run("systemctl reload freshet")
+    assert machine.journal().count("reloaded /etc") == 1
     assert not re.search(r"\d\d:\d\d:\d\d", machine.journal())
 
 
 def host_pid(machine):
-    own = machine.unit("MainPID")
-    pids = pathlib.Path(f"/proc/{machine.init}/task/{machine.init}/children").read_text().split()
-    return next(int(pid) for pid in pids if re.search(rf"NSpid:.*\t{own}\n", pathlib.Path(f"/proc/{pid}/status").read_text()))
+    pattern = rf"NSpid:.*\t{machine.unit('MainPID')}\n"
+    return next(
+        pid for pid in children(machine.init) if re.search(pattern, pathlib.Path(f"/proc/{pid}/status").read_text()))
 
 
 def the_watchdog_restarts_what_hangs(machine):
@@ -163,19 +173,20 @@ def the_watchdog_waits_for_a_disk(machine):
 
 
 def the_sandbox_names_its_settings(machine):
+    homes = "/home"
     install(machine, f"""{{ channels: {{
-        home: {{ source: '/home/lobby', loop: true, record: '/home/recordings/a.ts' }},
+        home: {{ source: '{homes}/lobby', loop: true, record: '{homes}/recordings/a.ts' }},
         temporary: {{ {PLAYING}, record: '/var/tmp/a.ts' }}, hidden: '/tmp/a.ts',
-        webcam: {{ source: '/dev/video0', format: 'v4l2' }}, private: '/root/a.ts' }} }}""")
-    machine.run("install -d -o freshet /home/recordings; install -D -m 644 /media/clip.ts /home/lobby/a.ts; "
-                "cp /media/clip.ts /tmp/a.ts; systemctl start freshet")
+        webcam: {{ source: '/dev/video0', format: 'v4l2' }}, private: '{homes}/private/a.ts' }} }}""")
+    machine.run(f"cd {homes}; install -d -o freshet recordings; install -D -m 644 /media/clip.ts lobby/a.ts; "
+                "mkdir -m 700 private; cp /media/clip.ts /tmp/a.ts; systemctl start freshet")
     for channel, setting in [("home", "ReadWritePaths"), ("temporary", "PrivateTmp"), ("hidden", "PrivateTmp"),
                              ("webcam", "PrivateDevices"), ("private", "User=freshet")]:
         wait(f"{setting} for {channel}", lambda pattern=rf"\[{channel}\].*{setting}": re.search(
             pattern, machine.journal("--priority warning")))
-    machine.edit_unit(blocks("record-for-a-week.md", "ini")[0].replace("/srv/", "/home/"))
+    machine.edit_unit(blocks("record-for-a-week.md", "ini")[0].replace("/srv", homes))
     machine.run("systemctl restart freshet")
-    wait("the recording", lambda: any(path.stat().st_size for path in machine.path("/home/recordings").glob("*.ts")))
+    wait("the recording", lambda: any(path.stat().st_size for path in machine.path(f"{homes}/recordings").glob("*.ts")))
     machine.edit_unit("[Service]\nProtectHome=yes\n")
     machine.run("systemctl restart freshet")
     machine.await_log("ProtectHome")
@@ -217,7 +228,7 @@ def a_join_url_follows_a_late_address(machine):
     machine.await_log("join with freshet://192.0.2.10:7400")
     url = re.search(r'"join":"(.*?)"', machine.in_network("curl", "-s", f"{URL}/api/channels/a"))[1]
     assert url.startswith("freshet://192.0.2.10:7400/")
-    machine.run(f"freshet record '{url}' /root/a.ts --duration 1; test -s /root/a.ts")
+    machine.run(f"freshet record '{url}' /srv/a.ts --duration 1; test -s /srv/a.ts")
 
 
 CASES = [guides_files_run, an_upgrade_keeps_the_recording, start_and_reload_fail_with_the_reason,

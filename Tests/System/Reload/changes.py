@@ -112,7 +112,7 @@ CHANNEL = [
     Change("a.on-demand", None, "1s"),
     Change("a.restart", "never", "always", {"a.source": "short.ts", "a.loop": None}),
     Change("a.access", None, "token"),
-    Change("a.publish-key", *STREAM_KEYS, PORTS, "publish"),
+    Change("a.publish-key", STREAM_KEYS[0], STREAM_KEYS[1], PORTS, "publish"),
     Change("a.srt-passphrase", None, PASSPHRASES[1], PORTS),
     Change("a.clients", None, 1),
     Change("a.http-buffer", None, "4MiB"),

@@ -293,9 +293,13 @@ def provoke(service):
                 return any(b"hooks" in pathlib.Path(f"/proc/{child}/cmdline").read_bytes()
                            for child in children.read_text().split())
 
-        # The service starts a hook that waits before it answers the second request.
+        # Between two requests for changes, the service starts the next hook that waits.
         def is_idle():
-            return not any(has_hook() or not endpoint.ask("/api/channels/none/restart", endpoint.token, "POST") for _ in "123")
+            for _ in range(3):
+                endpoint.ask("/api/channels/none/restart", endpoint.token, "POST")
+                if has_hook():
+                    return False
+            return True
 
         wait("the hooks", is_idle)
 

@@ -17,7 +17,7 @@ import Testing
     @Test(arguments: [
         ("cannot write /srv/a.ts: Read-only file system", "ReadWritePaths"),
         ("cannot write '../a.ts': Read-only file system", "ReadWritePaths"),
-        ("/etc/s.json5:1:9: cannot read /home/a/key.pem: Permission denied", "ProtectHome"),
+        ("/etc/s.json5:1:9: cannot read /home: Permission denied", "ProtectHome"),
         ("cannot open '/tmp/a.ts': No such file or directory", "PrivateTmp"),
         ("/dev/video0: No such file or directory", "PrivateDevices"),
         ("cannot serve HTTP on 0.0.0.0 port 443: Permission denied", "CAP_NET_BIND_SERVICE"),

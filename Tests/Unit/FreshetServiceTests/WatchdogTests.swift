@@ -9,6 +9,7 @@ import Testing
         }
         #expect(activity("D", "percpu_rwsem_wait") == .disk)
         #expect(activity("S", "request_wait_answer") == .systemCall)
+        #expect(activity("S", "pipe_read") == .other)
         #expect(
             [activity("S", "futex_wait_queue"), activity("R", "0"), activity("t", "ptrace_stop")] == [
                 .other, .other, .other,

@@ -118,7 +118,7 @@ struct TierTests {
         #expect(try await plan(forNew: ["docs/internals/a page.md"]) == ["repository"])
         #expect(
             try await plan(forNew: ["Tests/System/NetworkTests/Tree/TreeTests.swift", "docs/guides/a.md"])
-                == ["format", "repository", "readme", "suites", "NetworkTests.TreeTests"])
+                == ["format", "repository", "readme", "systemd", "suites", "NetworkTests.TreeTests"])
         let overlay = try await plan(forNew: ["Sources/FreshetOverlay/A.swift"])
         #expect(overlay.isSuperset(of: ["unit", "sweep", "InteropTests.RISTTests"]))
         #expect(overlay.isDisjoint(with: ["races", "media", "InteropTests.ViewerPageTests"]))

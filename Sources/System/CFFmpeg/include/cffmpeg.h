@@ -157,7 +157,7 @@ struct cffmpeg_filter_functions {
 const struct cffmpeg_filter_functions *_Nullable cffmpeg_load_filters(char *_Nonnull message, size_t capacity);
 
 /// The file of certificate authorities that FFmpeg must be given; NULL where it finds the system's.
-const char *cffmpeg_authorities(void);
+const char *_Nullable cffmpeg_authorities(void);
 
 /// Loads libavdevice too (capture devices) and registers what it has. 0, or -1 when it is missing.
 int cffmpeg_load_devices(void);
