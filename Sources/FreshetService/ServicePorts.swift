@@ -32,7 +32,8 @@ final class ServicePorts {
     /// Each server stops when it is released.
     private var rtmp: (address: PublishAddress, server: RTMPServer)?
     private var srt: (address: PublishAddress, port: SRTPort, server: SRTServer)?
-    private var closingSRTPort: SRTPort?
+    /// The ports that libsrt has not closed yet, by their numbers.
+    private var closingSRTPorts: [Int: SRTPort] = [:]
     /// `nil` while no page needs it.
     private var stun: Result<STUNResponder, StageError>?
 
@@ -63,6 +64,10 @@ final class ServicePorts {
 
     /// Opens the ports that are new in `next`. Releasing the result closes them again.
     func prepare(_ next: ServiceConfiguration) throws(PipelineError) -> Move {
+        // The kernel may overlook a conflict between two listeners that both replace a third.
+        if let rtmp = next.publish.rtmp, next.listen.overlaps(rtmp.host ?? .any(.ipv6, port: rtmp.port)) {
+            throw .usage("listen and publish.rtmp both have port \(rtmp.port); give each its own")
+        }
         var move = Move(configuration: next)
         let keepsHTTP = next.listen.hasSocket(of: listen)
         let keepsRTMP = next.publish.rtmp == rtmp?.address
@@ -77,15 +82,10 @@ final class ServicePorts {
             if !keepsRTMP, let address = next.publish.rtmp {
                 move.rtmp = try RTMPServer.listen(at: address, replacing: replaced)
             }
-            // The kernel may overlook a conflict between two listeners that both replace a third.
-            if let first = move.http, let second = move.rtmp,
-                first.covers(second.address) || second.covers(first.address)
-            {
-                throw .failure("listen and publish.rtmp both have port \(first.address.port); choose another")
-            }
             if next.publish.srt != srt?.address, let address = next.publish.srt {
                 // As at a start, SRT comes before STUN.
                 if Int(address.port) == http.port { stun = nil }
+                awaitClosing(of: Int(address.port))
                 move.srt = try SRTServer.listen(at: address, replacing: srt?.port)
             }
         } catch { throw PipelineError(error, at: nil) }
@@ -108,7 +108,7 @@ final class ServicePorts {
             resources.log.write(.info, "no longer accepting RTMP publishers at \(address)")
         }
         if let address = srt?.address, address != next.publish.srt {
-            closingSRTPort = srt.take()?.port
+            closingSRTPorts[Int(address.port)] = srt.take()?.port
             resources.log.write(.info, "no longer accepting SRT publishers and readers at \(address)")
         }
     }
@@ -126,8 +126,8 @@ final class ServicePorts {
                 rtmp = (address, try RTMPServer(listener, directory: points))
                 resources.log.write(.info, "accepting RTMP publishers at \(address)")
             }
-            awaitClosingSRTPort()
             if let port = move.srt, let address = publish.srt {
+                awaitClosing(of: Int(address.port))
                 let server = try SRTServer(
                     port, at: address, channels: SRTDirectory(channels: directory), points: points,
                     gateway: resources.server)
@@ -137,9 +137,10 @@ final class ServicePorts {
         } catch { throw PipelineError(error, at: nil) }
     }
 
-    /// Until then the old socket would take packets from the new one, and keep others from its port.
-    private func awaitClosingSRTPort() {
-        guard let port = closingSRTPort.take() else { return }
+    /// A former SRT socket would take packets from a new socket at its port, or keep that from opening.
+    private func awaitClosing(of number: Int) {
+        closingSRTPorts = closingSRTPorts.filter(\.value.isOpen)
+        guard let port = closingSRTPorts.removeValue(forKey: number) else { return }
         let deadline = MonotonicClock.now + ServicePorts.srtCloseTimeout
         while port.isOpen, MonotonicClock.now < deadline { usleep(10_000) }
     }
@@ -148,6 +149,7 @@ final class ServicePorts {
     func updateSTUN(isNeeded: Bool) {
         guard isNeeded else { return stun = nil }
         if stun != nil { return }
+        awaitClosing(of: http.port)
         do {
             stun = .success(try STUNResponder(beside: listen, port: http.port))
         } catch {

@@ -1,5 +1,5 @@
 package import FreshetCore
-internal import FreshetNet
+package import FreshetNet
 
 /// Where to serve: `http://ADDR:PORT` or `https://ADDR:PORT`. The address is numeric, `localhost`, or `*` or nothing for
 /// all of IPv4.
@@ -13,6 +13,12 @@ package struct ListenAddress: Equatable, Sendable {
 
     /// True when `other` needs the same socket.
     package func hasSocket(of other: ListenAddress) -> Bool { address == other.address && port == other.port }
+
+    /// True when it cannot be served beside a TCP listener at `other`.
+    package func overlaps(_ other: SocketAddress) -> Bool {
+        guard let own = SocketAddress(address, port: UInt16(port)) else { return false }
+        return TCPListener.listener(at: own, covers: other) || TCPListener.listener(at: other, covers: own)
+    }
 
     /// True when only this host can connect.
     package var isLoopback: Bool { SocketAddress(address, port: 0)?.isLoopback == true }

@@ -94,9 +94,10 @@ package final class HTTPServer: Sendable {
                 for connection in loop.connections.values {
                     let transport = connection.transport
                     let hasTLS = transport.isSecure || transport.isHandshaking
-                    if hasTLS != isSecure || transport.socket.local.map(next.covers) != true {
-                        loop.remove(connection)
+                    let isServed = transport.socket.local.map {
+                        TCPListener.listener(at: next.address, covers: $0)
                     }
+                    if hasTLS != isSecure || isServed != true { loop.remove(connection) }
                 }
             }
         }

@@ -25,7 +25,7 @@ package final class TCPConnection: Sendable {
     package var number: Int32 { descriptor.number }
 
     /// This end.
-    package var local: SocketAddress? {
+    var local: SocketAddress? {
         var raw = clinux_address()
         return clinux_local_address(number, &raw) < 0 ? nil : SocketAddress(raw: raw)
     }

@@ -3,7 +3,7 @@ import CLinux
 /// A TCP port that accepts connections without blocking.
 package final class TCPListener: Sendable {
     /// Where it listens, with the port that the system has chosen.
-    package let address: SocketAddress
+    let address: SocketAddress
     private let descriptor: Descriptor
 
     /// Listens at `address`, or without one at `port` of all addresses of IPv4 and IPv6. Each connection
@@ -42,8 +42,8 @@ package final class TCPListener: Sendable {
     /// The port that it listens on.
     var port: Int { Int(address.port) }
 
-    /// True when it takes connections to the `local` address.
-    package func covers(_ local: SocketAddress) -> Bool {
+    /// True when a listener at `address` takes connections to the `local` address.
+    package static func listener(at address: SocketAddress, covers local: SocketAddress) -> Bool {
         guard local.port == address.port else { return false }
         guard address.isAny else { return local.mapped == address.mapped }
         let (high, low) = local.mapped

@@ -50,6 +50,8 @@ final class Channel {
     var definition: ChannelDefinition { status.definition }
     /// True when it is removed, and its last run and its outputs have ended.
     var isGone: Bool { isRemoved && run == nil && unfinished.isEmpty }
+    /// True when it is removed, and its run may still have ports open.
+    var isLeaving: Bool { isRemoved && run != nil }
     /// That of its run, unless that is ending.
     var activeHost: RunHost? { run?.isStopping == false ? run?.hosted.host : nil }
     var hasRewind: Bool { status.rewindIndex.window > 0 }
@@ -186,8 +188,8 @@ final class Channel {
         updateOutputs(outputs.reports)
     }
 
-    /// Does what is due; returns when to call again if nothing happens.
-    func advance(to now: Instant) -> Instant? {
+    /// Does what is due, but starts no run before `earliestStart`. Returns when to call again if nothing happens.
+    func advance(to now: Instant, earliestStart: Instant) -> Instant? {
         let isWanted = !isRemoved && !isUnwanted(at: now)
         // A channel that was removed and added again in one turn has a new publish point.
         if !isWanted || status.publishPoint !== resources.publishing.directory.point(of: definition.name) {
@@ -203,6 +205,7 @@ final class Channel {
             if status.state != .idle { rest() }
             return nil
         }
+        if now < earliestStart { return earliestStart }
         if let deadline = schedule.deadline, deadline <= now { start(at: now) }
         return run == nil ? schedule.deadline : nil
     }

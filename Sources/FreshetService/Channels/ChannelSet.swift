@@ -13,6 +13,9 @@ final class ChannelSet {
     /// The most notices about lists that are logged at once.
     private static let noticeLimit = 100
 
+    /// How long other channels wait for those that a reload has removed, whose ports they may need.
+    private static let handoverTimeout = Nanoseconds.seconds(2)
+
     private let resources: ChannelResources
     private let directory: ChannelDirectory
     private let editor: ChannelEditor
@@ -26,6 +29,7 @@ final class ChannelSet {
     private var viewerKey: ViewerKey
     private var joinedGroups = JoinedGroups()
     private var hasStarted = false
+    private var handoverDeadline = Instant.zero
 
     init(_ resources: ChannelResources, _ directory: ChannelDirectory) {
         self.resources = resources
@@ -118,6 +122,7 @@ final class ChannelSet {
             return index < fileCount ? index : index + imports.channels.count
         }
         channels = channels.map { (rank($0.definition.name), $0) }.sorted { $0.0 < $1.0 }.map(\.1)
+        if added > 0, removed > 0 { handoverDeadline = MonotonicClock.now + ChannelSet.handoverTimeout }
         publish(configuration)
         for warning in directory.access.renamingWarnings(from: before, to: present.map(\.definition)) {
             resources.log.write(.warning, warning)
@@ -361,13 +366,17 @@ final class ChannelSet {
         if hasRemoved { publish() }
         var deadline: Instant?
         for channel in channels {
-            deadline = earliest(deadline, channel.advance(to: now))
+            deadline = earliest(deadline, channel.advance(to: now, earliestStart: handoverDeadline))
             if channel.isGone {
                 (byName[channel.definition.name], groups[channel.definition.name]) = (nil, nil)
                 opened.remove(channel.definition.name)
             }
         }
         channels.removeAll(where: \.isGone)
+        if now < handoverDeadline, !channels.contains(where: \.isLeaving) {
+            handoverDeadline = now
+            return now
+        }
         return deadline
     }
 

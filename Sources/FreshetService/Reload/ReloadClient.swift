@@ -37,13 +37,19 @@ package struct ReloadClient {
             }
         }
         if results.isEmpty { throw PipelineError(.failure, obstacle ?? absence) }
-        return try results.map { result throws(PipelineError) in try result.get() }
+        let changes = results.compactMap { try? $0.get() }
+        for case .failure(let error) in results {
+            let share = "\(changes.count) of the \(results.count) services that run \(path) reloaded; "
+            throw PipelineError(.failure, (results.count > 1 ? share : "") + error.message)
+        }
+        return changes
     }
 
     private var absence: String {
         guard access(path, F_OK) == 0 else { return "cannot find \(path): \(Errno(errno))" }
         let whose = geteuid() == 0 ? "" : " of this user"
-        return "no service\(whose) runs \(path); give the file that freshet serve was started with"
+        return
+            "no service\(whose) runs \(path); start it, or give the file that freshet serve was started with"
     }
 
     private func connect(to service: RunningService) -> Result<UnixSocket, PipelineError> {
@@ -77,13 +83,14 @@ package struct ReloadClient {
             case .text(let text):
                 switch ReloadMessage(text) {
                 case .accepted: isAccepted = true
+                case .otherFile: return nil
                 case .warning(let line): warn(line)
                 case .reloaded(let line): return .success(line)
                 case .refused(let line): return .failure(PipelineError(.failure, line))
                 case .request, nil: break
                 }
                 continue
-            case .end where isAccepted: problem = "has ended during the reload; see its log"
+            case .end where isAccepted || hasPath: problem = "has ended during the reload; see its log"
             case .timeout where isAccepted || hasPath:
                 problem =
                     "has not answered within \(timeout.count / 1_000_000_000) s, and may reload later; see its log"

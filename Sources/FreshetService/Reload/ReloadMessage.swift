@@ -4,8 +4,8 @@ import Glibc
 enum ReloadMessage: Equatable {
     /// Reload, if your file is this one. `identity` is empty for a file that the client cannot find.
     case request(pathDigest: String, identity: String)
-    /// The file is the service's. A service with another file closes the connection instead.
-    case accepted
+    /// The file is the service's, or it is not.
+    case accepted, otherFile
     /// What the service has logged as a warning or an error meanwhile.
     case warning(String)
     case reloaded(String)
@@ -19,6 +19,7 @@ enum ReloadMessage: Equatable {
             let digest = rest.prefix { $0 != " " }
             self = .request(pathDigest: String(digest), identity: String(rest.dropFirst(digest.count + 1)))
         case "accepted": self = .accepted
+        case "other": self = .otherFile
         case "warning": self = .warning(rest)
         case "reloaded": self = .reloaded(rest)
         case "refused": self = .refused(rest)
@@ -30,6 +31,7 @@ enum ReloadMessage: Equatable {
         switch self {
         case .request(let pathDigest, let identity): "reload \(pathDigest) \(identity)"
         case .accepted: "accepted"
+        case .otherFile: "other"
         case .warning(let text): "warning \(text)"
         case .reloaded(let text): "reloaded \(text)"
         case .refused(let text): "refused \(text)"

@@ -32,7 +32,10 @@ struct ReloadSocket {
             else { continue }
             // A container may have another file at the same path.
             let own = ReloadMessage.identity(of: path)
-            guard own.isEmpty || identity.isEmpty ? digest == pathDigest : identity == own else { continue }
+            guard own.isEmpty || identity.isEmpty ? digest == pathDigest : identity == own else {
+                client.send(ReloadMessage.otherFile.text)
+                continue
+            }
             client.send(ReloadMessage.accepted.text)
             for message in reload() {
                 guard client.send(message.text) else { break }

@@ -30,7 +30,7 @@ struct Sandbox: Sendable {
         var isPrivateTemporary: Bool { root.contains("/systemd-private-") }
     }
 
-    private static let edit = "with systemctl edit"
+    private static let edit = "with systemctl edit, and restart"
 
     private let mounts: [Mount]
     private let user: String
@@ -67,7 +67,7 @@ struct Sandbox: Sendable {
         let isDenied = says(EACCES) || says(EPERM)
         if isDenied, ["cannot listen", "cannot serve HTTP", "cannot bind"].contains(where: message.contains) {
             return "for a port below 1024, the unit needs CAP_NET_BIND_SERVICE in CapabilityBoundingSet and "
-                + "AmbientCapabilities"
+                + "AmbientCapabilities, and then a restart"
         }
         // An earlier path is that of the service file.
         let pathStart = message.indices.last { index in
@@ -100,7 +100,8 @@ struct Sandbox: Sendable {
         let hasFailed = ["hook ended with", "exited with status", "killed by signal"].contains(
             where: message.contains)
         guard hasFailed, mounts.contains(where: \.isMadeReadOnly) else { return nil }
-        return "the unit's ReadWritePaths, NoNewPrivileges and MemoryDenyWriteExecute apply to programs too"
+        return
+            "the unit's User, PrivateTmp, ReadWritePaths, NoNewPrivileges and MemoryDenyWriteExecute also apply to it"
     }
 
     /// A warning if what is written at `path` is deleted when the service stops.

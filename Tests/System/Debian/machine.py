@@ -20,7 +20,8 @@ mount -t cgroup2 none /sys/fs/cgroup
 mount -t overlay none -o "lowerdir=$1,upperdir=upper,workdir=work" root
 libraries=$(echo "$1"/usr/lib/*-linux-gnu)
 LD_LIBRARY_PATH=$libraries:$libraries/systemd exec "$1/usr/bin/systemd-nspawn" --boot --directory root --machine test \
-    --keep-unit --register=no --private-network --console=passive --link-journal=no --resolv-conf=off --timezone=off \
+    --capability=CAP_IPC_LOCK --keep-unit --register=no \
+    --private-network --console=passive --link-journal=no --resolv-conf=off --timezone=off \
     --bind-ro "$2:/prepared" --bind-ro "$3:/media" --bind "$PWD/disk:/srv/disk"
 """
 

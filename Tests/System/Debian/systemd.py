@@ -70,6 +70,8 @@ def guides_files_run(machine):
         assert machine.unit("Result") == "success", text
     # One service takes all of them in turn.
     machine.run("systemctl start freshet")
+    # libgcrypt warns in these words where it may not lock memory.
+    assert "insecure memory" not in machine.journal()
     for text in files:
         machine.configure(text)
         machine.run("systemctl reload freshet")
@@ -85,7 +87,8 @@ def an_upgrade_keeps_the_recording(machine):
     wait("two segments", lambda: len(list(folder.glob("*.ts"))) > 2)
     token = machine.run(f"runuser -u freshet -- freshet token --service {UNIT_FILE} --stream a 2>/dev/null").strip()
     finished = {path: path.read_bytes() for path in sorted(folder.glob("*.ts"))[:-1]}
-    machine.run("dpkg --force-confold --install /prepared/freshet.deb")
+    # dpkg would ask a question here if the packaged service file had changed.
+    machine.run("dpkg --install /prepared/freshet.deb")
     assert (machine.unit("Type"), machine.unit("ActiveState")) == ("notify", "active")
     count = len(list(folder.glob("*.ts")))
     wait("further segments", lambda: len(list(folder.glob("*.ts"))) > count + 1)

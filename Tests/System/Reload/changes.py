@@ -66,6 +66,7 @@ SERVICE = [
     Change("threads", 1, 3),
     Change("browser-transcodes", None, 0, {"a.source": "mpeg2.ts"}),
     Change("channels.c", None, "rtp://239.77.1.9:5004"),
+    Change("channels.c", SOURCES["file"] | {"tree": True}, None, beside={"channels.d": SOURCES["file"] | {"tree": True}}),
     Change("import", None, "first.m3u"),
     Change("import.file", "first.m3u", "second.m3u"),
     Change("publish", None, {"rtmp": "*:1935", "srt": "*:8890"}),

@@ -111,6 +111,8 @@ def endpoints(service):
         for host in HOSTS if port in (8080, 8081, 1935) else []:
             with contextlib.suppress(OSError, http.client.HTTPException):
                 found.append(Endpoint(host, port))
+    if not found:
+        raise Unsettled("no HTTP server answers")
     return found
 
 

@@ -112,7 +112,9 @@ def run(world, srt, source, picked, sides):
                     continue
                 settled(service, srt, seen)
             other = fresh[1 - index]
+            log_start = len(service.log)
             said = reload(service, srt, files[1 - index], other, can_reload and other is not None, by_signal=index == 0)
+            assert len(picked) > 1 or "control channel" not in service.log[log_start:], "a tree has found its port taken"
     if len(picked) == 1:
         is_seen = any(name != "settings" and fresh[0][kind].get(name) != fresh[1][kind].get(name)
                       for kind in fresh[0] for name in fresh[0][kind] | fresh[1][kind])
@@ -174,7 +176,7 @@ def work(program, files, first, step, names):
         for name, source, picked, sides in list(cases(names))[first::step]:
             try:
                 run(world, srt, source, picked, sides)
-            except (AssertionError, OSError, http.client.HTTPException) as error:
+            except (AssertionError, probes.Unsettled, OSError, http.client.HTTPException) as error:
                 failure_count += 1
                 lines = [f"{name}: {error}", *(map(str, picked) if len(picked) > 1 else [])]
                 print(*lines, *(folder / "log").read_text().splitlines()[-4:], sep="\n    ", flush=True)

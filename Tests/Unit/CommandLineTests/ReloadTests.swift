@@ -35,6 +35,7 @@ import Testing
         for (members, reason) in [
             ("listen: \(other.port)", "another program listens there"),
             ("listen: \(served.port), threads: 7", "threads cannot change"), ("lissen: 1", "lissen"),
+            ("listen: \(served.port), publish: { rtmp: '*:\(served.port)' }", "both have port"),
         ] {
             try write("{ access: 'token', \(members) }")
             let result = try await Freshet.run("reload", path)

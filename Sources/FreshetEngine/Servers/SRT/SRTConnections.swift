@@ -33,7 +33,7 @@ final class SRTConnections {
     }
 
     deinit {
-        for publisher in publishers.values { publisher.publisher.end("the service is stopping") }
+        for publisher in publishers.values { publisher.publisher.end("the port is closed") }
         for socket in Array(publishers.keys) + readers.keys + successors.map(\.socket) { socket.close() }
         buffer.deallocate()
     }
