@@ -12,7 +12,7 @@ STREAM_KEYS = ["first-key", "second-key"]
 SINK = "rtp://239.77.2.1:6000"
 
 # The channel "a" changes, and has one of these sources. The channel "b" stays as it is.
-SOURCES = {
+SOURCES: dict = {
     "file": {"source": "clip.mp4", "loop": True},
     "group": {"source": "rtp://239.77.1.1:5004"},
     "server": {"source": "http://127.0.0.1:9000/clip.ts"},

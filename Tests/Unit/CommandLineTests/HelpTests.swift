@@ -92,7 +92,8 @@ struct HelpTests {
         try await output(["completions", "bash"]).write(
             toFile: scratch.file("my script"), atomically: true, encoding: .utf8)
         let cases = [
-            (["re"], "record,relay,reload"), (["send", "--tt"], "--ttl"), (["send", "--pace", ""], "pcr,off"),
+            (["re"], "record,relay,reload"), (["send", "--tt"], "--ttl"),
+            (["send", "--pace", ""], "pcr,off"),
             (["send", "--pace", "=", "o"], "off"), (["send", "my"], "my script"),
             (["send", "--ttl", "my"], ""),
             (["stages", "jit"], "jitter"), (["completions", "z"], "zsh"),
