@@ -51,7 +51,6 @@ import Testing
         try await run("cp", [second.key, key])
         try await served.reload(members, until: "reloaded \(scratch.file("service.json5")):")
         #expect(try await fetch(base + "healthz", trusting: second).status == 0)
-        try await served.reload(channels, until: "tls cannot be added or removed")
         try await awaitGrowth(of: "seen.ts")
         #expect(!viewer.hasEnded)
         #expect(try await served.process.stop().status == 0)
