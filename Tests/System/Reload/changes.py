@@ -205,8 +205,6 @@ CHANNEL = [
     Change("a.record.video-rate", None, "200k", RECORDED | {"a.record.transcode": "all"}),
 ]
 
-# A reload must apply a change of any other setting.
-NEEDS_RESTART = {"threads", "api.state-file"}
 # No probe tells the two values of these apart. Most show only in timing, under loss, or over hours. So a reload must also
 # count their channel as changed, which it does when it has replaced the stages.
 UNSEEN = {"a." + name for name in """
@@ -216,6 +214,11 @@ UNSEEN = {"a." + name for name in """
     record.size record.streams record.transcode record.video-rate""".split()}
 # No probe sees these either, and they replace no stage.
 UNSEEN_LIMITS = {"a.http-buffer", "a.rewind-from", "sites.x.uplink"}
+
+
+def restart_settings(file):
+    """A reload must apply a change of any other setting."""
+    return file.get("threads"), (file.get("api") or {}).get("state-file")
 
 
 def uncovered():

@@ -99,7 +99,7 @@ def keeps_playing(stream, until_end):
 def run(world, srt, source, picked, sides):
     files = [changes.service_file(source, picked, [side == is_first for side in sides]) for is_first in (False, True)]
     fresh = [None, None]
-    can_reload = not any(change.path in changes.NEEDS_RESTART for change in picked)
+    can_reload = changes.restart_settings(files[0]) == changes.restart_settings(files[1])
     for index in (1, 0, 1):
         with Service(world, files[index]) as service:
             if not service.has_started:
