@@ -69,7 +69,7 @@ package final class Service {
         let ports = try ServicePorts(resources, directory)
         updateSTUN(of: ports)
         var requests: ReloadSocket?
-        do { requests = try ReloadSocket(path: path, configuration) } catch {
+        do { requests = try ReloadSocket(configuration) } catch {
             resources.log.write(.warning, "freshet reload cannot reach this service, so use SIGHUP: \(error)")
         }
         resources.log.write(.info, ports.summary)

@@ -100,7 +100,7 @@ final class ServicePorts {
             listen = next.listen
             stun = nil
         } else {
-            http.update(ServicePorts.policy(of: next))
+            http.server.policy = ServicePorts.policy(of: next)
         }
         if case .failure = stun { stun = nil }
         if let address = rtmp?.address, address != next.publish.rtmp {

@@ -65,9 +65,18 @@ struct PortClaim {
     /// True when both cannot be bound at once.
     func clashes(with other: PortClaim) -> Bool {
         guard transport == other.transport, port == other.port else { return false }
-        let hosts = [host, other.host].map(PortClaim.numeric)
-        let isOneFamily = hosts[0].contains(":") == hosts[1].contains(":")
-        return hosts[0] == hosts[1] || isOneFamily && hosts.contains(where: PortClaim.isAny)
+        guard let address, let otherAddress = other.address else {
+            return host == other.host || [host, other.host].contains(where: PortClaim.isAny)
+        }
+        // A UDP socket has one address family.
+        return (transport == .tcp || address.family == otherAddress.family)
+            && TCPListener.listener(at: address, overlaps: otherAddress)
+    }
+
+    /// `nil` for the name of a host.
+    private var address: SocketAddress? {
+        ["", "*"].contains(host)
+            ? .any(.ipv4, port: port) : SocketAddress(PortClaim.numeric(host), port: port)
     }
 
     /// `host`, with an address in place of `localhost`.

@@ -55,9 +55,6 @@ package final class HTTPService: Sendable {
     /// The port that it listens on.
     package var port: Int { server.port }
 
-    /// Renews the certificate of an HTTPS server, and replaces the trusted proxies and the limit. Open connections stay.
-    package func update(_ policy: HTTPServer.Policy) { server.policy = policy }
-
     /// Ends serving, and waits for the threads.
     package func stop() {
         server.stop()

@@ -17,7 +17,7 @@ package struct ListenAddress: Equatable, Sendable {
     /// True when it cannot be served beside a TCP listener at `other`.
     package func overlaps(_ other: SocketAddress) -> Bool {
         guard let own = SocketAddress(address, port: UInt16(port)) else { return false }
-        return TCPListener.listener(at: own, covers: other) || TCPListener.listener(at: other, covers: own)
+        return TCPListener.listener(at: own, overlaps: other)
     }
 
     /// True when only this host can connect.

@@ -43,11 +43,16 @@ package final class TCPListener: Sendable {
     var port: Int { Int(address.port) }
 
     /// True when a listener at `address` takes connections to the `local` address.
-    package static func listener(at address: SocketAddress, covers local: SocketAddress) -> Bool {
+    static func listener(at address: SocketAddress, covers local: SocketAddress) -> Bool {
         guard local.port == address.port else { return false }
         guard address.isAny else { return local.mapped == address.mapped }
         let (high, low) = local.mapped
         return address.family == .ipv6 || SocketAddress(mapped: high, low, port: 0).family == .ipv4
+    }
+
+    /// True when listeners cannot be at both addresses at once.
+    package static func listener(at address: SocketAddress, overlaps other: SocketAddress) -> Bool {
+        listener(at: address, covers: other) || listener(at: other, covers: address)
     }
 
     /// The next connection; `nil` when none waits.

@@ -36,14 +36,20 @@ final class StateFile {
         ofServiceFile path: String, listen: ListenAddress,
         in folder: String = ControlCertificate.stateDirectory
     ) -> String {
+        let absolute = absolutePath(of: path)
+        // A name such as /dev/stdin does not tell services apart.
+        let isPipe = ["dev", "proc"].contains(absolute.split(separator: "/").first)
+        let key = isPipe ? listen.url(port: listen.port) : absolute
+        return "\(folder)/\(stemName).\(digest(of: key)).json"
+    }
+
+    /// `path` from the root, without `.` and `..`. Its links are not resolved.
+    static func absolutePath(of path: String) -> String {
         var parts: [Substring] = []
         for part in ((path.hasPrefix("/") ? "" : RealPath.of(".") + "/") + path).split(separator: "/") {
             if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }
         }
-        // A name such as /dev/stdin does not tell services apart.
-        let isPipe = ["dev", "proc"].contains(parts.first)
-        let key = isPipe ? listen.url(port: listen.port) : "/" + parts.joined(separator: "/")
-        return "\(folder)/\(stemName).\(digest(of: key)).json"
+        return "/" + parts.joined(separator: "/")
     }
 
     /// FNV-1a with 64 bits, in hexadecimal. Saved files depend on it.

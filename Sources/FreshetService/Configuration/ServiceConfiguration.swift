@@ -46,6 +46,8 @@ package struct ServiceConfiguration: Sendable {
     private(set) var statePath: String?
     /// Where that file is by default. The path stands for this service file.
     let defaultStatePath: String
+    /// The service file, as it was named.
+    let path: String
     /// What the API may read and write.
     private(set) var folders = FolderRule(folders: [])
     private(set) var udpxy: GroupProxy?
@@ -62,6 +64,7 @@ package struct ServiceConfiguration: Sendable {
 
     /// Reads the service file at `path`, and the pipeline files that it names, by `read`.
     package init(path: String, read: @escaping FileReader) throws(PipelineError) {
+        self.path = path
         let root = try JSON5Parser.value(of: try read(path), file: path)
         var settings = try Settings(root, of: "a service file", declared: .service)
         var locations = Dictionary(settings.members.map { ($0.name, $0.value.location) }) { first, _ in first

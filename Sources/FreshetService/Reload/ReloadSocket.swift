@@ -12,10 +12,10 @@ struct ReloadSocket {
     private let path: String
     private let pathDigest: String
 
-    /// The socket of a service that starts with the `configuration` of the file at `path`.
-    init(path: String, _ configuration: ServiceConfiguration) throws(Errno) {
+    /// The socket of a service that starts with `configuration`.
+    init(_ configuration: ServiceConfiguration) throws(Errno) {
         socket = try UnixSocket.listen(at: RunningService.socketName(for: configuration))
-        self.path = path
+        path = configuration.path
         pathDigest = RunningService.pathDigest(ofServiceFile: path)
     }
 

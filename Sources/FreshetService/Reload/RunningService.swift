@@ -22,18 +22,13 @@ struct RunningService {
     /// The name for a service that starts with `configuration`.
     static func socketName(for configuration: ServiceConfiguration) -> String {
         let settings = configuration.restartSettings.map { digest(of: $0.value) }
-        let path = pathDigest(ofStateFile: configuration.defaultStatePath)
+        let path = pathDigest(ofServiceFile: configuration.path)
         return prefix + ([path] + settings + [String(SystemRandom.next(), radix: 16)]).joined(separator: ".")
     }
 
     /// What stands for the service file at `path`, as it is written: links are not resolved.
     static func pathDigest(ofServiceFile path: String) -> String {
-        pathDigest(ofStateFile: StateFile.defaultPath(ofServiceFile: path, listen: .init(loopbackPort: 0)))
-    }
-
-    /// The name of the default state file depends on the service file, and its folder on the user.
-    private static func pathDigest(ofStateFile path: String) -> String {
-        StateFile.digest(of: String(path.split(separator: "/").last ?? ""))
+        StateFile.digest(of: StateFile.absolutePath(of: path))
     }
 
     private static func digest(of text: String) -> String {
@@ -44,7 +39,7 @@ struct RunningService {
 
     /// A sentence for each setting of `configuration` that the service of that file cannot take in a reload.
     static func warnings(about configuration: ServiceConfiguration) -> [String] {
-        let path = pathDigest(ofStateFile: configuration.defaultStatePath)
+        let path = pathDigest(ofServiceFile: configuration.path)
         let settings = configuration.restartSettings
         // Another release may have other such settings.
         guard

@@ -48,6 +48,7 @@ package final class RunHost: Sendable {
     private let groups = Mutex<Set<SocketAddress>>([])
     private let rule: Mutex<FileRule>
     private let opened = Mutex<Tree?>(nil)
+    private let monitor = Mutex<InterfaceMonitor?>(nil)
 
     /// A host whose stream goes to `board`.
     package init(
@@ -89,7 +90,16 @@ package final class RunHost: Sendable {
 
     /// The tree's join URL, if a change of this host's address has changed it since the last call.
     package func takeNewJoinURL() -> String? {
-        opened.withLock { $0?.service == nil ? nil : $0?.local }?.followAddress()?.description
+        guard let tree = opened.withLock({ $0?.service == nil ? nil : $0?.local }), tree.address.isAny else {
+            return nil
+        }
+        let mayHaveChanged = monitor.withLock { monitor in
+            if let hasChanged = monitor?.drain() { return hasChanged }
+            // It cannot tell what has happened since the tree was opened.
+            monitor = InterfaceMonitor()
+            return true
+        }
+        return mayHaveChanged ? tree.followAddress()?.description : nil
     }
 
     /// The tree that a stage has opened, while its coordinator runs.
