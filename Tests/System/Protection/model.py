@@ -66,28 +66,73 @@ class Channel:
 
 
 class Past:
-    """Who may see what one channel has recorded. A viewer is the earliest time of its token, or None without one."""
+    """Who may see which pictures of one channel's `source`. A viewer is the earliest time of its token, or None."""
 
-    # A picture reaches the recorder within so many seconds, and this close to a change it may be withheld.
-    DELAY, MARGIN = 0.5, 4
+    # A picture reaches the service within so many seconds, and this close to a change it may be withheld.
+    DELAY, MARGIN = 0.8, 5
+    # A stream that pauses for so long has ended.
+    PAUSE = 3
+    # How far back a link that is only for watching live reaches: by HLS, and by the other routes.
+    HLS_WINDOW, LIVE_WINDOW = 45, 3
 
-    def __init__(self):
+    def __init__(self, source):
+        self.source = source
         # From when to when the channel has certainly been closed, and the service has certainly or possibly been away.
         self.closed = []
         self.away = []
         self.hidden_before = 0
+        # When the channel was last closed or opened, or its source has stopped or begun.
+        self.changed = 0
+        # A token for a site's gateway has whole seconds.
+        self.rounding = 0
+
+    def at_gateway(self):
+        """The same for a viewer who gets its tokens for the site's gateway now."""
+        past = Past(self.source)
+        past.closed = [(0, float("inf"))]
+        past.hidden_before = self.hidden_before
+        past.changed = self.changed
+        past.rounding = 1
+        return past
 
     @property
     def is_closed(self):
         return bool(self.closed) and self.closed[-1][1] == float("inf")
 
-    def may_see(self, viewer, sent, slack=0):
-        """With `slack`, it must also hold so long before and after."""
-        was_closed = any(start - slack <= sent <= end + slack for start, end in self.closed)
-        earliest = sent + self.DELAY - slack
-        has_token = viewer is not None and earliest >= viewer
-        return earliest >= self.hidden_before and (has_token or not (was_closed or self.is_closed))
+    def was_closed(self, sent, slack=0):
+        return any(start - slack <= sent <= end + slack for start, end in self.closed)
 
-    def must_see(self, viewer, sent):
+    def is_running(self, now):
+        events = [self.changed, *(end for _, end in self.away), *self.source.times[:1]]
+        return self.source.is_on and bool(self.source.times) and now > max(events) + self.MARGIN
+
+    def live_start(self, earliest):
+        """The keyframe before `earliest`, if the stream has run from there through that time. Otherwise that time."""
+        keyframe = max((sent for sent in self.source.keyframes if sent <= earliest), default=earliest)
+        times = [sent for sent in self.source.times if sent >= keyframe]
+        before = [sent for sent in times if sent < earliest] + [sent for sent in times if sent >= earliest][:1]
+        has_paused = any(second - first > self.PAUSE + self.DELAY for first, second in zip(before, before[1:], strict=False))
+        return earliest if has_paused or not times or times[-1] < earliest else keyframe
+
+    def may_see(self, viewer, sent, route, asked):
+        """Whether a request for `route` at the time `asked` may deliver the picture of the time `sent`."""
+        is_live = route not in ["clip", "replay"]
+        if viewer is None and is_live and self.is_closed:
+            viewer = asked - (self.HLS_WINDOW if route == "HLS" else self.LIVE_WINDOW)
+        needs_token = self.is_closed or self.was_closed(sent)
+        if needs_token and viewer is None:
+            return False
+        earliest = max(self.hidden_before, viewer if needs_token else 0) - self.DELAY
+        return sent >= (self.live_start(earliest) if is_live else earliest)
+
+    def must_see(self, viewer, sent, asked):
+        """Whether the recording must have that picture for the viewer, with its keyframe."""
+        keyframe = max(each for each in self.source.keyframes if each <= sent)
+        gop = [each for each in self.source.times if keyframe <= each <= sent + 1]
+        # The last pictures before a pause are complete only when the next ones begin.
+        is_whole = gop[-1] - gop[0] < 3 and gop[-1] > sent + 0.5 and sent < asked - self.MARGIN
         is_recorded = not any(start - self.MARGIN <= sent <= end + self.MARGIN for start, end in self.away)
-        return is_recorded and self.may_see(viewer, sent, self.MARGIN)
+        needs_token = self.is_closed or self.was_closed(sent, self.MARGIN)
+        if not is_whole or not is_recorded or keyframe == self.source.keyframes[0] or needs_token and viewer is None:
+            return False
+        return keyframe >= max(self.hidden_before + self.rounding, viewer if needs_token else 0) + self.DELAY

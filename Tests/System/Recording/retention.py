@@ -1,0 +1,301 @@
+#!/usr/bin/env python3
+"""Compares the segments of a channel with `keep`, and of one with `rewind`, with a model after each step of seeded sequences.
+
+The steps record, let time pass, set the clock of the host or of a file server, empty the folders, change the limit, remove
+the channels, and restart the service. Nothing may be deleted before its time, and nothing may stay for ever.
+usage: retention.py PROGRAM FIRST LAST"""
+
+import concurrent.futures
+import dataclasses
+import json
+import os
+import pathlib
+import random
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).parent.parent / "Protection"))
+from live import Live  # type: ignore[import]  # noqa: E402
+
+HOUR, DAY = 3600, 86_400
+SOUND = {"1h": HOUR, "5h": 5 * HOUR, "1d": DAY, "7d": 7 * DAY}
+SLIPS = {"30": 30, "1M": 60, "6M": 360}
+LIMITS = SOUND | SLIPS
+PORTS = {"keep": 5004, "rewind": 5006}
+STEP_COUNT = 12
+# A sequence mostly waits.
+SEQUENCES_PER_CORE = 16
+# The times of files have whole seconds, and a file server's clock may be a little off without being corrected.
+TOLERANCE = 3
+# It is longer than any segment.
+CLIP = "-f lavfi -i color=s=32x32:r=1:d=62 -c:v libx264 -preset ultrafast -g 1 -pcr_period 1000 -pat_period 10"
+
+
+@dataclasses.dataclass
+class File:
+    """Its times are true ones."""
+
+    # Its last write is between these.
+    earliest: float
+    latest: float
+    limit: str
+    # For how long it must stay.
+    promise: float
+    run: int
+    # A new process must believe the clock. So much older does the file seem to it, and will it seem to the next one.
+    seems_older: float = 0
+    will_seem_older: float = 0
+    may_go: bool = False
+
+
+class Sequence:
+    def __init__(self, live, work, seed):
+        self.live = live
+        self.chance = random.Random(seed)
+        self.clip = (work / "clip.ts").read_bytes()
+        self.disk = live.folder / "disk"
+        self.kind = self.chance.choice(["local", "local", "server", "strict server"])
+        self.skipped = self.host_lead = self.stepped = self.run = 0
+        self.server_lead = 0 if self.kind == "local" else self.draw_step()
+        self.limit = self.chance.choice([*SOUND, *LIMITS])
+        self.is_present = True
+        self.pattern = self.chance.choice(["%05d.ts", "%Y-%m-%d/%05d.ts"])
+        self.files = {name: {} for name in PORTS}
+        self.steps = [f"a {self.kind} disk that is {self.server_lead} s ahead, with {self.limit}"]
+        self.clocks = live.enter_context(open(live.folder / "clocks", "wb", 0))
+        self.set_clocks()
+        live.environment |= {"LD_PRELOAD": str(work / "clock.so"), "CLOCK_FILE": self.clocks.name,
+                             "CLOCK_ROOT": str(self.disk), "XDG_STATE_HOME": str(self.disk)}
+        self.start()
+
+    @property
+    def now(self):
+        return time.monotonic() + self.skipped
+
+    def draw_step(self):
+        return self.chance.choice([-1, 1]) * self.chance.choice([60, 2 * HOUR, 9 * DAY, 400 * DAY])
+
+    def set_clocks(self):
+        server_lead = self.host_lead if self.kind == "local" else self.server_lead
+        fields = struct.pack("4q", self.skipped, self.host_lead, server_lead, self.kind == "strict server")
+        os.pwrite(self.clocks.fileno(), fields, 0)
+
+    def settings(self):
+        record = {"output": f"{self.disk}/keep/{self.pattern}", "segment": "20s", "keep": self.limit}
+        own = {"keep": {"record": record}, "rewind": {"rewind": self.limit}}
+        channels = {name: {"source": f"udp://127.0.0.1:{port}"} | own[name] for name, port in PORTS.items()}
+        return {"threads": 1, "channels": channels if self.is_present else {}}
+
+    def log(self):
+        return (self.live.folder / "log").read_text()
+
+    def start(self):
+        (self.live.folder / "log").write_text("")
+        self.run += 1
+        self.service = self.live.serve(self.settings())
+
+    def reload(self):
+        self.live.write(self.settings())
+        count = self.log().count("reloaded")
+        self.service.send_signal(signal.SIGHUP)
+        self.live.wait("the reload", lambda: self.log().count("reloaded") > count)
+
+    def folder(self, name):
+        return self.disk / "keep" if name == "keep" else next(self.disk.glob("freshet/rewind.*/rewind"), self.disk / "none")
+
+    def on_disk(self, name):
+        return {pathlib.Path(root, each) for root, _, names in os.walk(self.folder(name)) for each in names
+                if each.endswith(".ts")}
+
+    def record(self):
+        """Returns when each channel has begun two files, so that the earlier ones are complete."""
+        if not self.is_present:
+            return
+        start = self.now
+        for name, port in PORTS.items():
+            before = self.on_disk(name)
+
+            def has_recorded(name=name, port=port, before=before):
+                if len(self.on_disk(name) - before) >= 2:
+                    return True
+                with socket.socket(type=socket.SOCK_DGRAM) as link:
+                    for offset in range(0, len(self.clip), 1316):
+                        link.sendto(self.clip[offset:offset + 1316], ("127.0.0.1", port))
+                time.sleep(0.3)
+
+            self.live.wait(f"segments of {name}", has_recorded)
+        self.await_writes()
+        self.note_new_files(start)
+
+    def await_writes(self):
+        """A new size, or a new file, must not be taken for the work of the next step."""
+        def sizes():
+            return {path: os.path.exists(path) and os.path.getsize(path) for name in PORTS for path in self.on_disk(name)}
+
+        def is_quiet():
+            before = sizes()
+            time.sleep(0.6)
+            return before == sizes()
+
+        self.live.wait("the end of the writes", is_quiet)
+
+    def note_new_files(self, start):
+        for name, files in self.files.items():
+            for path in self.on_disk(name) - set(files):
+                files[path] = File(start, self.now, self.limit, LIMITS[self.limit], self.run)
+
+    def skip(self, seconds=None):
+        seconds = seconds or round(LIMITS[self.limit] * self.chance.choice([0.3, 0.6, 0.9, 1.5]))
+        self.steps[-1] += f" {seconds} s"
+        self.skipped += seconds
+        self.set_clocks()
+
+    def step_clock(self):
+        if not self.is_present:
+            return
+        self.record()
+        step = self.draw_step()
+        self.steps[-1] += f" {step} s"
+        count = self.log().count("the clock was set")
+        self.host_lead += step
+        self.stepped += abs(step)
+        self.set_clocks()
+        for file in self.all_files():
+            file.will_seem_older += max(0, step) if file.run != self.run else 0
+
+        def has_noticed():
+            self.check_deletions()
+            return self.log().count("the clock was set") >= count + len(PORTS)
+
+        self.live.wait("the log of the step", has_noticed)
+
+    def step_server(self):
+        if self.kind == "server":
+            self.record()
+            self.server_lead += self.draw_step()
+            self.set_clocks()
+
+    def empty(self):
+        for name, files in self.files.items():
+            files.clear()
+            if self.chance.random() < 0.5:
+                shutil.rmtree(self.folder(name), ignore_errors=True)
+            for path in list(self.folder(name).rglob("*")):
+                if not path.is_dir():
+                    path.unlink(missing_ok=True)
+
+    def change_limit(self):
+        self.limit = self.chance.choice(list(LIMITS))
+        self.is_present = True
+        self.steps[-1] += f" to {self.limit}"
+        self.restart() if self.chance.random() < 0.3 else self.reload()
+        seconds = LIMITS[self.limit]
+        for file in self.all_files():
+            file.promise = seconds if self.limit in [*SOUND, file.limit] else max(file.promise, seconds)
+        self.record()
+
+    def remove(self):
+        self.is_present = False
+        self.reload()
+
+    def restart(self):
+        self.service.send_signal(self.chance.choice([signal.SIGTERM, signal.SIGKILL]))
+        self.service.wait()
+        self.check_deletions()
+        if self.chance.random() < 0.5:
+            self.skip(self.chance.choice([10, HOUR, DAY]))
+        for file in self.all_files():
+            file.seems_older = file.will_seem_older
+        self.start()
+
+    def all_files(self):
+        return [file for files in self.files.values() for file in files.values()]
+
+    def check_deletions(self, may_judge=True):
+        for name, files in self.files.items():
+            present = self.on_disk(name)
+            for path, file in list(files.items()):
+                age = self.now - file.earliest
+                file.may_go |= may_judge and age + file.seems_older + TOLERANCE >= file.promise
+                if path not in present:
+                    assert file.may_go, f"{path} was deleted after {age:.0f} s: {file}"
+                    del files[path]
+
+    def overdue(self):
+        """The newest file of a channel may still be open."""
+        for name, files in self.files.items():
+            for path, file in sorted(files.items(), key=lambda each: int(each[0].stem)):
+                is_open = file.run == self.run and self.is_present and int(path.stem) == max(int(each.stem) for each in files)
+                if is_open:
+                    file.latest = self.now
+                    continue
+                limit = LIMITS[self.limit] if self.is_present else max(SOUND.values())
+                applies = self.limit in [*SOUND, file.limit] if self.is_present else name == "rewind"
+                if applies and self.now - file.latest > limit + self.stepped + TOLERANCE:
+                    yield path
+
+    def check(self):
+        def is_settled():
+            self.check_deletions()
+            return not any(self.overdue())
+
+        try:
+            self.live.wait("the deletions", is_settled)
+        except AssertionError as error:
+            raise AssertionError(f"{error}; overdue: {[str(path) for path in self.overdue()][:3]}") from None
+
+    def play(self):
+        steps = [self.record] * 2 + [self.skip] * 5 + [self.step_clock] * 2 + [self.change_limit] * 3 + [
+            self.step_server, self.empty, self.remove, self.restart]
+        for step in [self.record] + self.chance.choices(steps, k=STEP_COUNT):
+            self.steps.append(step.__name__)
+            step()
+            self.check()
+        self.steps.append("the end")
+        self.limit = "1h"
+        self.is_present = True
+        for file in self.all_files():
+            file.promise = min(file.promise, HOUR)
+        self.restart()
+        self.skip(HOUR + self.stepped + 100)
+        self.check()
+
+
+def run(program, work, seed):
+    """Runs in a network namespace of its own."""
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    with Live(program) as live:
+        sequence = Sequence(live, work, seed)
+        try:
+            sequence.play()
+        except AssertionError as error:
+            print(f"seed {seed} FAILED: {error}", json.dumps(sequence.steps), *sequence.log().splitlines()[-8:], sep="\n  ")
+            return 1
+    return 0
+
+
+def main():
+    if sys.argv[1] == "--inside":
+        return run(sys.argv[2], pathlib.Path(sys.argv[3]), int(sys.argv[4]))
+    seeds = range(int(sys.argv[2]), int(sys.argv[3]) + 1)
+    with tempfile.TemporaryDirectory() as work:
+        source = pathlib.Path(__file__).with_name("clock.c")
+        subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-Werror", "-Wno-nonnull-compare", "-o", f"{work}/clock.so",
+                        source], check=True)
+        subprocess.run(["ffmpeg", "-nostdin", "-v", "error", *CLIP.split(), f"{work}/clip.ts"], check=True, timeout=120)
+        command = ["unshare", "-Urn", sys.executable, "-B", __file__, "--inside", os.path.abspath(sys.argv[1]), work]
+        with concurrent.futures.ThreadPoolExecutor(SEQUENCES_PER_CORE * len(os.sched_getaffinity(0))) as pool:
+            statuses = list(pool.map(lambda seed: subprocess.run(command + [str(seed)]).returncode, seeds))
+    print(f"retention: {statuses.count(0)} of {len(seeds)} seeds passed")
+    return int(any(statuses))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
