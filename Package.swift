@@ -227,7 +227,7 @@ package.targets += [
     unit("FreshetTrustTests", "FreshetCore", "FreshetWire", "FreshetTrust"),
     unit("FreshetThreadsTests", "FreshetCore", "FreshetThreads", "FreshetNet"),
     unit("FreshetNetTests", "FreshetCore", "FreshetNet", "TestSupport"),
-    unit("FreshetMediaTests", "FreshetCore", "FreshetWire", "FreshetMedia"),
+    unit("FreshetMediaTests", "FreshetCore", "FreshetWire", "FreshetMedia", "TestSupport"),
     unit(
         "FreshetEngineTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay",
         "FreshetEngine",

@@ -56,6 +56,13 @@ public struct PacketInfo: Sendable {
         sourceWraps == .min ? nil : extendedSequence &+ Int64(sourceWraps) << 16
     }
 
+    /// When it has arrived, if its source is live or `isReceived` from the network. A file is read far ahead, and counts as
+    /// arriving `now`. So does a packet whose time from the kernel a step of the wall clock has spoilt.
+    package func liveArrival(isReceived: Bool, now: Instant) -> Instant {
+        let isLive = flags.delivery == .realTime || isReceived && now - arrival < .seconds(10)
+        return isLive && arrival != .zero ? arrival : now
+    }
+
     /// Info that says nothing.
     @inlinable public init() {
         arrival = .zero

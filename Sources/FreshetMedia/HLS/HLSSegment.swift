@@ -1,3 +1,5 @@
+package import FreshetCore
+
 /// A media segment of HLS: MPEG-TS that begins with a PAT and a PMT (RFC 8216 §3.2).
 package struct HLSSegment: Sendable {
     /// The target duration. It is the same for every stream, so no restart or change of the encoder can change it.
@@ -17,6 +19,8 @@ package struct HLSSegment: Sendable {
     package var cutIndex = 0
     /// How many of its bytes are coded pictures.
     package var videoByteCount = 0
+    /// When its first frame has reached the channel; `nil` if that was transcoded.
+    package var arrival: Instant?
     /// The transport stream.
     package var bytes: [UInt8]
     /// How long it plays. Rounded to seconds, that is at most the target duration (§4.3.3.1).

@@ -11,7 +11,8 @@ extension LiveOutput {
     ) throws(StageError) -> LiveOutput {
         let muxer = SegmentMuxer(try FFmpeg.load())
         let segmenter = HLSSegmenter(report: report) { cut throws(StageError) in
-            guard let segment = try muxer.segment(of: cut) else { return }
+            guard var segment = try muxer.segment(of: cut) else { return }
+            segment.arrival = (cut.frames.first { $0.track == 0 } ?? cut.frames.first)?.arrival
             deliver(segment)
             for variant in variants() { variant.append(cut) }
         }

@@ -12,6 +12,11 @@ package enum FFmpegVersion {
         (LIBAVFORMAT_VERSION_MAJOR, LIBAVFORMAT_VERSION_MINOR) >= (60, 16)
     }
 
+    /// True since FFmpeg 7.1, which can turn a fragmented MP4 into an ordinary one at its end.
+    package static var writesHybridMP4: Bool {
+        (LIBAVFORMAT_VERSION_MAJOR, LIBAVFORMAT_VERSION_MINOR) >= (61, 7)
+    }
+
     /// True since FFmpeg 8.0, which also reads the audio codecs and the several tracks of Enhanced RTMP v2.
     package static var readsEnhancedFLV: Bool { LIBAVFORMAT_VERSION_MAJOR >= 62 }
 }

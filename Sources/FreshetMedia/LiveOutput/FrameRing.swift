@@ -31,6 +31,8 @@ package final class FrameRing: @unchecked Sendable {
         fileprivate(set) var hasSkipped = false
         /// For how long the frames after the last one that was read play, in microseconds.
         fileprivate(set) var backlogMicroseconds: Int64 = 0
+        /// When the last item that was read has reached the channel.
+        fileprivate(set) var arrival = Instant.zero
     }
 
     private struct Entry {
@@ -40,6 +42,7 @@ package final class FrameRing: @unchecked Sendable {
         var byteCount = InterleaveLimits.frameOverhead
         /// How long the stream had played by then, in microseconds.
         var played: Int64
+        var arrival = Instant.zero
     }
 
     /// How far back the first playlist of HLS reaches, from where it needs the keyframe before.
@@ -61,6 +64,7 @@ package final class FrameRing: @unchecked Sendable {
     private var guessNumber: Int?
     private var cursors: [Cursor] = []
     private var played: Int64 = 0
+    private var arrival = Instant.zero
     private var keepsHistory = true
     private var isClosed = false
 
@@ -72,6 +76,9 @@ package final class FrameRing: @unchecked Sendable {
 
     /// Says whether the ``history`` is kept, or only the newest GOP.
     package func setKeepsHistory(_ keeps: Bool) { condition.withLock { keepsHistory = keeps } }
+
+    /// The frames that are added from now on have reached the channel at `time`.
+    package func setArrival(_ time: Instant) { condition.withLock { arrival = time } }
 
     /// No more frames come.
     package func close() {
@@ -125,6 +132,7 @@ package final class FrameRing: @unchecked Sendable {
                 guard let item = entry.item, entry.isStart || !cursor.needsStart else { continue }
                 cursor.needsStart = false
                 cursor.backlogMicroseconds = played - entry.played
+                cursor.arrival = entry.arrival
                 return item
             }
             return isClosed ? .end : nil
@@ -139,6 +147,8 @@ package final class FrameRing: @unchecked Sendable {
 
     private func append(_ entry: Entry) {
         condition.withLock {
+            var entry = entry
+            entry.arrival = arrival
             if entry.isStart { starts.append((numbers.upperBound, FrameRing.now)) }
             if case .guess = entry.item, let former = exchange(&guessNumber, with: numbers.upperBound) {
                 entries[former]?.item = nil

@@ -5,6 +5,8 @@ package import FreshetCore
 package final class LiveOutput {
     /// True once it transcodes, which takes too long for a thread that outputs share.
     package private(set) var needsThread = false
+    /// When the first frame of the present piece has reached the channel.
+    private var pieceArrival: Instant?
     private let transcodes: (MediaFormat) -> Bool
     private let ring: FrameRing
     private let cursor: FrameRing.Cursor
@@ -37,6 +39,12 @@ package final class LiveOutput {
 
     /// For how long the frames play that it has not yet written.
     package var backlog: Nanoseconds { .microseconds(cursor.backlogMicroseconds) }
+
+    /// When the frame that was written last has reached the channel.
+    package var arrival: Instant { cursor.arrival }
+
+    /// Its writer delivers a piece, such as a fragment. Returns when the first frame of that has reached the channel.
+    package func endPiece() -> Instant { exchange(&pieceArrival, with: arrival) ?? arrival }
 
     /// What a call of ``writeNext(waiting:)`` came to.
     package enum Progress { case written, idle, ended }
@@ -81,6 +89,7 @@ package final class LiveOutput {
     }
 
     private func write(_ sample: Sample, of next: MediaFormat) throws(StageError) -> Bool {
+        pieceArrival = pieceArrival ?? arrival
         if cursor.hasSkipped, !hasReportedSkip {
             hasReportedSkip = true
             _ = try writer.take(.notice("this machine is too slow for it, so frames are left out"))
@@ -90,6 +99,8 @@ package final class LiveOutput {
             needsThread = needsThread || transcodes(next)
             guard try writer.take(.format(next)) else { return false }
         }
-        return try writer.take(.frame(sample.copy(next.tracks[sample.track].ffmpeg)))
+        let copy = try sample.copy(next.tracks[sample.track].ffmpeg)
+        copy.arrival = arrival
+        return try writer.take(.frame(copy))
     }
 }

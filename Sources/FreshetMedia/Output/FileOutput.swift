@@ -150,12 +150,23 @@ final class FileOutput: MuxedBytes {
     /// Waits until what was written is on the disk, and the file's name too. One thread may do so while another writes.
     func sync() throws(StageError) {
         guard !hasReader else { return }
+        try syncContent()
+        if !exchange(&isNameStored, with: true) { Folder.sync(above: reservation.resolvedPath) }
+    }
+
+    /// The same without the name, for any thread.
+    func syncContent() throws(StageError) {
         // Not every file system can do it.
         if fsync(descriptor) != 0, ![EINVAL, ENOTSUP, EROFS].contains(errno) {
             throw .cannotWrite(name ?? path)
         }
-        if !exchange(&isNameStored, with: true) { Folder.sync(above: reservation.resolvedPath) }
     }
+
+    /// The type of its file system, if each ``sync()`` may store the whole file again.
+    var typeThatSyncsWholeFiles: String? { FileSystem.typeThatSyncsWholeFiles(of: descriptor) }
+
+    /// The largest size that its file system allows. It must be asked for before the first write.
+    func findSizeLimit() -> Int64 { isSeekable ? FileSystem.sizeLimit(of: descriptor) : .max }
 
     /// True when its path leads to another file now, or to none.
     var isUnlinked: Bool {

@@ -50,6 +50,12 @@ struct MediaContainer {
         settings: [("movflags", "+delay_moov+default_base_moof"), ("frag_duration", "500000")],
         needsSeeking: false)
 
+    /// With these, the end of such a file gets the index of an ordinary MP4, and its fragments become plain media data.
+    /// With `delay_moov`, FFmpeg 7.1 would damage the file. The first fragment is therefore described by the header.
+    static let hybridSettings = [
+        (name: "movflags", value: "+default_base_moof+hybrid_fragmented"), (name: "use_editlist", value: "1"),
+    ]
+
     /// MPEG-TS in the segments of HLS. Tables are needed only at the start of a segment.
     static let hls = MediaContainer(
         name: "HLS", muxerName: "mpegts", settings: [("pat_period", "60"), ("sdt_period", "60")],

@@ -21,6 +21,8 @@ final class MediaMuxer {
         var marksPriming = false
         /// The ``MediaMuxer/examples`` of the file before, for a fragmented MP4.
         var examples: [Sample?] = []
+        /// An MP4 has video whose parameter sets are not all in its header.
+        var hasChangingParameterSets = false
         /// What to do about video or audio that the container cannot carry.
         var advice = "use --transcode auto or another container, or choose other streams with --streams"
         var transport = TransportStreamProgram.Options()
@@ -232,6 +234,7 @@ final class MediaMuxer {
             let stream = try output.addStream(track, pid: pids[index] ?? 0)
             stream.lastDecode = earlier.first { $0.pid == stream.pid }?.lastDecode
             streamOfTrack[index] = stream
+            if options.hasChangingParameterSets { stream.markInBandParameterSets() }
             // MP4 marks priming by the edit list that libavformat makes of negative times.
             if options.marksPriming, priming > 0, options.container.muxerName == "matroska" {
                 stream.markPriming(microseconds: priming)

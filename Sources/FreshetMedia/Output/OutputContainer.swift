@@ -3,6 +3,9 @@ import FreshetCore
 
 /// One run of a libavformat muxer: a header that describes fixed streams, their frames, and a trailer.
 final class OutputContainer {
+    /// `FF_MOV_FLAG_FRAGMENT` of libavformat's `movenc.h`, for which the option `movflags` has no name.
+    private static let fragmentFlag = 1 << 1
+
     /// The format context; owned by this object.
     let context: UnsafeMutablePointer<AVFormatContext>
     private(set) var streams: [OutputStream] = []
@@ -10,6 +13,7 @@ final class OutputContainer {
     private let container: MediaContainer
     private let bridge: OutputBridge
     private var isFinished = false
+    private var isHybrid = false
     /// For a fragmented MP4.
     private var fragmentStart: FragmentStart?
 
@@ -48,6 +52,7 @@ final class OutputContainer {
         for (name, value) in metadata {
             _ = ffmpeg.calls.av_dict_set(&context.pointee.metadata, name, value, 0)
         }
+        isHybrid = settings.contains { $0.value.contains("hybrid_fragmented") }
         var settings = OptionDictionary(ffmpeg, container.settings + settings)
         ffmpeg.forgetLog()
         let code = ffmpeg.calls.avformat_write_header(context, &settings.pointer)
@@ -121,10 +126,24 @@ final class OutputContainer {
         if isFinished { return }
         isFinished = true
         ffmpeg.forgetLog()
-        let beginning = beginFragments(atEnd: true)
+        var beginning = beginFragments(atEnd: true)
+        if isHybrid, beginning >= 0 { beginning = endFragments() }
         let code = min(beginning, ffmpeg.calls.av_write_trailer(context))
         flush()
         if code < 0 { throw failure(code, "cannot complete") }
+    }
+
+    /// Writes the last fragment of a hybrid MP4; 0 or above, or an error code. FFmpeg 7.1 would give the edits in the final
+    /// index no duration, as it does for fragments, and players would drop the frames. So the muxer's flag for fragments is
+    /// cleared.
+    private func endFragments() -> Int32 {
+        var code = ffmpeg.calls.av_interleaved_write_frame(context, nil)
+        // The first of these calls may write only the header.
+        for _ in 0..<2 where code >= 0 { code = ffmpeg.calls.av_write_frame(context, nil) }
+        guard code >= 0 else { return code }
+        // A track that has begun late has turned the edit lists off.
+        _ = ffmpeg.calls.av_opt_set(context.pointee.priv_data, "use_editlist", "1", 0)
+        return ffmpeg.calls.av_opt_set(context.pointee.priv_data, "movflags", "-\(Self.fragmentFlag)", 0)
     }
 
     private func failure(_ code: Int32, _ what: String) -> StageError {

@@ -85,40 +85,6 @@ package final class OutputReservation: Sendable {
     }
 }
 
-/// The advisory lock that a process holds on a file while it writes it; see fcntl(2), open file description locks.
-///
-/// It covers one byte far behind any content, so it never blocks a player where locks are mandatory, as on SMB shares.
-/// A file system without locks is written without one.
-enum WriterLock {
-    /// `F_OFD_GETLK` and `F_OFD_SETLK`, which Swift does not import.
-    private static let (test, set): (Int32, Int32) = (36, 37)
-
-    /// Takes the lock; false when another process has it.
-    static func take(_ descriptor: Int32) -> Bool {
-        var lock = request(F_WRLCK)
-        return fcntl(descriptor, set, &lock) == 0 || errno != EAGAIN && errno != EACCES
-    }
-
-    /// Releases the lock. Closing is not enough where the descriptor is shared with another process.
-    static func release(_ descriptor: Int32) {
-        var lock = request(F_UNLCK)
-        _ = fcntl(descriptor, set, &lock)
-    }
-
-    /// True when the file at `path` is locked.
-    static func isHeld(path: String) -> Bool {
-        let descriptor = NamedPipe.openAtOnce(path, O_RDONLY)
-        guard descriptor >= 0 else { return false }
-        defer { close(descriptor) }
-        var lock = request(F_WRLCK)
-        return fcntl(descriptor, test, &lock) == 0 && lock.l_type != F_UNLCK
-    }
-
-    private static func request(_ type: Int32) -> flock {
-        flock(l_type: Int16(type), l_whence: Int16(SEEK_SET), l_start: .max - 1, l_len: 1, l_pid: 0)
-    }
-}
-
 extension StageError {
     /// The last system call on the output `path` failed.
     static func cannotWrite(_ path: String) -> StageError {

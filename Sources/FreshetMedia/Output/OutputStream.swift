@@ -32,9 +32,8 @@ final class OutputStream {
         else { throw .failure("out of memory for a stream") }
         self.stream = stream
         // Each container has its own tags for codecs. Apple's players open HEVC only under hvc1.
-        let hvc1 = "hvc1".utf8.reversed().reduce(0) { $0 << 8 | UInt32($1) }
         stream.pointee.codecpar.pointee.codec_tag =
-            container.isMP4 && track.codec == AV_CODEC_ID_HEVC ? hvc1 : 0
+            container.isMP4 && track.codec == AV_CODEC_ID_HEVC ? OutputStream.tag("hvc1") : 0
         stream.pointee.id = pid
         stream.pointee.time_base = track.timeBase
         stream.pointee.avg_frame_rate = track.attributes.frameRate
@@ -49,6 +48,16 @@ final class OutputStream {
         }
         if container.isTransportStream { try chooseVideoFilter() }
         try chooseAACFraming(container)
+    }
+
+    private static func tag(_ name: String) -> UInt32 {
+        name.utf8.reversed().reduce(0) { $0 << 8 | UInt32($1) }
+    }
+
+    /// Gives H.264 or HEVC in MP4 the sample entry whose frames may bring other parameter sets (ISO/IEC 14496-15).
+    func markInBandParameterSets() {
+        if track.codec == AV_CODEC_ID_H264 { stream.pointee.codecpar.pointee.codec_tag = Self.tag("avc3") }
+        if track.codec == AV_CODEC_ID_HEVC { stream.pointee.codecpar.pointee.codec_tag = Self.tag("hev1") }
     }
 
     /// Its number in the container.

@@ -282,6 +282,7 @@ final class TransportStreamReader {
             mayStop: true)
         set.listsStreams = true
         set.isLive = isLive
+        set.awaitsAllChanges = interleaves
         tracks = set
         hasStarted = true
         if interleaves {

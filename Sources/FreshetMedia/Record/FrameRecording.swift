@@ -12,7 +12,11 @@ final class FrameRecording: FrameWriter {
     struct Options {
         var container: MediaContainer
         var segmentMicroseconds: Int64 = 0
+        /// Segments end by the local clock.
+        var isAligned = false
         var durationMicroseconds: Int64 = 0
+        /// A fragmented MP4 becomes an ordinary one when it is complete.
+        var isHybrid = false
     }
 
     /// What is known of one track.
@@ -49,6 +53,7 @@ final class FrameRecording: FrameWriter {
     private var reported: Set<String> = []
     private var isComplete = false
     private var lastFlush: Int64 = 0
+    private var alignment: SegmentAlignment?
 
     /// A recording to `disk` that has written nothing. It posts its notices on `board`, and marks that when its duration
     /// is reached.
@@ -57,6 +62,7 @@ final class FrameRecording: FrameWriter {
         self.options = options
         self.disk = disk
         self.board = board
+        if options.isAligned { alignment = SegmentAlignment(lengthMicroseconds: options.segmentMicroseconds) }
     }
 
     override func take(_ event: FrameEvent) throws(StageError) -> Bool {
@@ -122,11 +128,8 @@ final class FrameRecording: FrameWriter {
             part.start = decode
             first = decode
         }
-        let overdue = decode - part.start - options.segmentMicroseconds
         let hasBegun = tracks[track].home != nil || !format.tracks[track].isVideo
-        if isLeading, hasBegun, options.segmentMicroseconds > 0,
-            overdue >= (sample.isKeyframe ? 0 : FrameRecording.keyframeTimeout)
-        {
+        if isLeading, hasBegun, endsBefore(sample, at: decode, part) {
             part = try cut(after: part, at: decode)
             tracks[track].home = nil
         }
@@ -143,6 +146,17 @@ final class FrameRecording: FrameWriter {
         }
         try put(sample, until: decode + placement.duration, in: part)
         try completeEndedParts()
+    }
+
+    /// True when `part` is to end before `sample` of its leading track.
+    private func endsBefore(_ sample: Sample, at decode: Int64, _ part: MuxedFile) -> Bool {
+        let size = part.byteCount + Int64(sample.bytes.count)
+        part.isFull = size >= disk.sizeLimit.soft && part.frameByteCount > 0
+        if part.isFull, size >= disk.sizeLimit.hard { return true }
+        if alignment?.hasPassed() == true || part.isFull { part.cutRequest = part.cutRequest ?? decode }
+        let hasLength = options.segmentMicroseconds > 0 && !options.isAligned
+        let due = min(part.cutRequest ?? .max, hasLength ? part.start + options.segmentMicroseconds : .max)
+        return decode - (sample.isKeyframe ? 0 : FrameRecording.keyframeTimeout) >= due
     }
 
     /// False for a picture that is left out, since it cannot be decoded.
@@ -180,6 +194,7 @@ final class FrameRecording: FrameWriter {
 
     private func put(_ sample: Sample, until end: Int64, in part: MuxedFile) throws(StageError) {
         part.end = max(part.end, end)
+        part.frameByteCount += Int64(sample.bytes.count)
         try part.muxer.write(sample)
         report(part.muxer)
     }
@@ -219,7 +234,8 @@ final class FrameRecording: FrameWriter {
         try completeBeforeCut()
         let next = try open(
             at: decode,
-            .init(container: options.container, zeroMicroseconds: decode, examples: part.muxer.examples))
+            .init(container: options.container, zeroMicroseconds: decode, examples: part.muxer.examples),
+            reason: part.isFull ? disk.sizeLimit.reason : nil)
         next.muxer.notices.removeAll()
         return next
     }
@@ -244,17 +260,21 @@ final class FrameRecording: FrameWriter {
             marksPriming: isAtStart)
         try completeBeforeCut()
         let changes = outdated.take().map(format.changes(since:))
-        let part = try open(at: placement.decode, muxing, changes: changes)
+        let part = try open(at: placement.decode, muxing, reason: changes)
         first = first ?? placement.decode
         return part
     }
 
-    private func open(at start: Int64, _ muxing: MediaMuxer.Options, changes: String? = nil)
-        throws(StageError)
-        -> MuxedFile
+    private func open(at start: Int64, _ muxing: MediaMuxer.Options, reason: String?)
+        throws(StageError) -> MuxedFile
     {
-        let file = disk.makeFile(
-            notice: changes.map { changes in { "\(changes); the recording continues in \($0)" } })
+        let file = disk.makeFile(reason: reason)
+        var muxing = muxing
+        if options.isHybrid, file.canSeek {
+            muxing.settings = MediaContainer.hybridSettings
+            file.target.syncsBeforeRewriting = true
+        }
+        _ = alignment?.hasPassed()
         let part = try MuxedFile(ffmpeg, format, in: file, muxing, start: start)
         parts.append(part)
         return part

@@ -1,5 +1,4 @@
 import FreshetCore
-import Glibc
 import Synchronization
 
 /// Applies the retention of a recording that is not running, such as that of a channel which nobody watches.
@@ -28,7 +27,7 @@ package final class IdleRetention: Sendable {
                     options, in: earlier.folder, former: earlier.formerIndexes(),
                     listed: listed + cutShort.map(\.file))
             }
-            retention?.apply(at: time(nil))
+            retention?.apply()
             defer { retention?.notices = [] }
             return retention?.notices ?? []
         }

@@ -8,6 +8,15 @@ final class MuxedFile {
     var start: Int64
     /// Where the last frame ends.
     var end: Int64
+    /// When an earlier cut than the segment's length was requested.
+    var cutRequest: Int64?
+    /// It is nearly as large as a file may be.
+    var isFull = false
+    /// The size of the frames that the muxer was given.
+    var frameByteCount: Int64 = 0
+
+    /// Its size, with what the muxer still holds.
+    var byteCount: Int64 { max(file.byteCount, frameByteCount) }
 
     /// Begins a container for `format` in `file`.
     init(

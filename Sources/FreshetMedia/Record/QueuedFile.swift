@@ -8,6 +8,10 @@ final class QueuedFile: MuxedBytes {
     final class Target {
         var file: FileOutput?
         var position: Int64 = 0
+        /// False where each sync would store the whole file again.
+        var isSyncedWhileOpen = true
+        /// True for a file whose end replaces its header. It is set before the first write.
+        var syncsBeforeRewriting = false
         let sidecar: SidecarWriter?
 
         init(sidecar: SidecarWriter?) { self.sidecar = sidecar }

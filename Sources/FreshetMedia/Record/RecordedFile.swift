@@ -17,7 +17,7 @@ package struct RecordedFile: Sendable, Equatable {
     }
 
     /// A size, for a person.
-    static func sizeText(_ byteCount: Int64) -> String {
+    package static func sizeText(_ byteCount: Int64) -> String {
         let units: [(size: Int64, name: String)] = [(1_000_000_000, "GB"), (1_000_000, "MB"), (1000, "kB")]
         let unit = units.first { byteCount >= 10 * $0.size } ?? (size: 1, name: "bytes")
         return "\((byteCount + unit.size / 2) / unit.size) \(unit.name)"

@@ -19,6 +19,8 @@ public final class Recorder {
         public var formatName = ""
         /// Begin a new file at the first keyframe after so long; zero for one file.
         public var segment = Nanoseconds.zero
+        /// Begin a new file at the first keyframe after each multiple of ``segment`` by the local clock instead.
+        package var alignsSegments = false
         /// Ask for the end after so long; zero for no limit.
         public var duration = Nanoseconds.zero
         /// Which streams, by FFmpeg's stream specifiers joined by ","; "" for all.
@@ -204,7 +206,11 @@ public final class Recorder {
     /// Throws if the disk has failed, and ends a segment whose input has stopped.
     public func flushIfDue(now: Instant) throws(StageError) {
         try disk?.check()
-        guard outage?.hasExpired(now: now) == true else { return }
+        if outage?.hasExpired(now: now) == true { try interrupt() }
+    }
+
+    /// Completes the segment, as at an outage. A later packet begins the next one.
+    package func interrupt() throws(StageError) {
         while try !completeFiles() {}
         if case .remux(_, let writer) = mode { mode = .interruptedRemux(writer) }
     }
@@ -255,6 +261,15 @@ public final class Recorder {
         if isComplete { context.requestStop() }
     }
 
+    /// The size of the file that it would replace; 0 if there is none.
+    package static func replacedByteCount(by options: Options) -> Int64 {
+        guard options.pattern.isExact, !options.keepsExisting, !options.noOverwrite,
+            case let path = options.pattern.path(number: 1, seconds: 0), !WriterLock.isHeld(path: path),
+            let status = stat.of(path), status.fileType == S_IFREG
+        else { return 0 }
+        return Int64(status.st_size)
+    }
+
     /// True when `bytes` begin with an RTP header, and MPEG-TS follows.
     private static func isRTP(_ bytes: RawSpan) -> Bool {
         guard let header = RTPHeader(parsing: bytes), header.payloadByteCount >= TSPacket.byteCount else {
@@ -282,6 +297,7 @@ public final class Recorder {
             if let notice = options.transcoding.unusedRates(encoded: []) { board.post([notice]) }
             var plain = StreamRecording.Options()
             plain.segmentMicroseconds = options.segment.count / 1000
+            plain.isAligned = options.alignsSegments
             plain.durationNanoseconds = options.duration.count
             plain.isListed = !options.indexPath.isEmpty
             if let index = options.rewindIndex, options.isRewindable {
@@ -306,6 +322,10 @@ public final class Recorder {
     private func writer(_ ffmpeg: FFmpeg, to disk: RecordingDisk) -> FrameWriter {
         var frames = FrameRecording.Options(container: container)
         frames.segmentMicroseconds = options.segment.count / 1000
+        frames.isAligned = options.alignsSegments
+        frames.isHybrid =
+            FFmpegVersion.writesHybridMP4 && options.formatName.isEmpty
+            && container.name == MediaContainer.fragmentedMP4.name
         frames.durationMicroseconds = options.duration.count / 1000
         let recording = FrameRecording(ffmpeg, frames, disk: disk, board: board)
         let transcoder = Transcoder(options.transcoding, for: container, into: recording)

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetThreads
 import Glibc
 
 /// Keeps account of a recording's complete files: stores them, lists them in the index, and applies retention.
@@ -15,6 +16,7 @@ final class RecordingCatalog {
     private var retention: RecordingRetention?
     /// The index of the channel's former name, while that channel still writes it.
     private var awaitedIndex: String?
+    private var clockOffset = RecordingClock.read().offset
 
     /// Reserves the index, and changes nothing on disk. The index of a recording that `isExact` is replaced like that.
     /// `report` gets the lines for the user.
@@ -34,9 +36,9 @@ final class RecordingCatalog {
     /// The last file that the index listed when it was opened, as the recording would call it now.
     var lastEarlierFile: String? { index?.lastEarlierFile.map(earlier.folder.respell) }
 
-    /// The mark of a new file, but for its time; `nil` unless the index is appended to.
+    /// The mark of a new file, but for its time; `nil` unless the index is appended to, or there are limits.
     var mark: SegmentMark? {
-        guard reservation?.policy == .append else { return nil }
+        guard reservation?.policy == .append || options.retention.isSet else { return nil }
         return SegmentMark(startSeconds: 0, limits: options.retention.label, indexName: earlier.indexName)
     }
 
@@ -52,7 +54,8 @@ final class RecordingCatalog {
 
     /// Takes stock of what earlier runs have left. It must be called before the first file is added.
     func recover() {
-        let hasRetention = options.retention.isSet
+        // Without an index, the limits are those of a ``RewindRetention``.
+        let hasRetention = options.retention.isSet && reservation != nil
         var listed = hasRetention ? earlier.listed(report: report) : []
         if let index, let mark, hasRetention || index.lastEarlierFile == nil {
             if hasRetention { SegmentMark.migrateNote(of: options.indexPath, in: earlier.folder, like: mark) }
@@ -82,7 +85,9 @@ final class RecordingCatalog {
 
     /// Lists a complete file, once it is on the disk.
     func add(_ file: FileOutput, startMicroseconds: Int64, durationMicroseconds: Int64) throws(StageError) {
+        let time = WallClock.milliseconds
         try file.sync()
+        if options.segment > .zero { FileTime.correct(file.path, to: time) }
         let complete = RecordedFile(
             path: file.path, byteCount: file.byteCount, duration: .microseconds(durationMicroseconds))
         try index?.add(complete, startMicroseconds: startMicroseconds)
@@ -96,6 +101,10 @@ final class RecordingCatalog {
     /// Does what time alone makes due.
     func maintain() throws(StageError) {
         applyRetention()
+        if options.segment > .zero, !options.retention.isSet {
+            let clock = RecordingClock.read()
+            clock.stepNotice(since: exchange(&clockOffset, with: clock.offset)).map(report)
+        }
         try index?.restoreIfUnlinked()
         if let awaitedIndex, !WriterLock.isHeld(path: awaitedIndex) {
             beginRetention(listed: earlier.listed { _ in })
@@ -103,7 +112,7 @@ final class RecordingCatalog {
     }
 
     private func applyRetention() {
-        retention?.apply(at: time(nil))
+        retention?.apply()
         retention?.notices.forEach(report)
         retention?.notices = []
     }
@@ -130,6 +139,10 @@ final class RecordingCatalog {
             } else if CutShortFile(path: file.path)?.makeWhole() == true,
                 let size = stat.of(file.path)?.st_size
             {
+                let start = Int64(mark.startSeconds) * 1000
+                if stat.of(file.path)?.modificationMilliseconds ?? start < start {
+                    FileTime.set(start, of: file.path)
+                }
                 Folder.sync(above: RealPath.of(file.path))
                 cutShort.append(
                     RecordedFile(path: file.path, byteCount: Int64(size), duration: file.duration))

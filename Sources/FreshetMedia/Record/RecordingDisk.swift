@@ -1,5 +1,5 @@
 import FreshetCore
-import Glibc
+import FreshetThreads
 import Synchronization
 
 /// Does all that a recording does with its disk, on two threads, so that a disk which stalls holds up no packet.
@@ -31,6 +31,12 @@ final class RecordingDisk {
         let blocks = Mutex<[QueuedFile.Block]>([])
     }
 
+    /// What the files so far have shown of their file system.
+    private final class Traits: Sendable {
+        let sizeLimit = Atomic(FileSystem.processSizeLimit)
+        let syncsWholeFiles = Atomic(false)
+    }
+
     /// So much may wait for the disk: half a minute at 8 Mbit/s.
     private static let byteLimit = 32 << 20
     private static let spareLimit = 2
@@ -51,6 +57,7 @@ final class RecordingDisk {
     private let syncs: DiskQueue
     private let blockCount = Atomic(0)
     private let fileCount = Atomic(0)
+    private let traits = Traits()
 
     /// Opens the reserved files, takes stock of earlier ones, and starts the threads.
     init(_ files: RecordingFiles, _ catalog: RecordingCatalog, report: @escaping (String) -> Void)
@@ -93,6 +100,9 @@ final class RecordingDisk {
     /// Rises while something is being recorded.
     var progress: Int { blockCount.load(ordering: .relaxed) }
 
+    /// How large a file may grow. Its file system's limit is known once it is open.
+    var sizeLimit: FileSizeLimit { FileSizeLimit(byteCount: traits.sizeLimit.load(ordering: .relaxed)) }
+
     /// Throws what has failed, once something has. Nothing is written after that.
     func check() throws(StageError) { if let failure = writes.failure ?? syncs.failure { throw failure } }
 
@@ -101,16 +111,25 @@ final class RecordingDisk {
         writes.isDone(waiting: timeout) && syncs.isDone(waiting: timeout)
     }
 
-    /// The next file. `notice` makes a line for the user of its path.
-    func makeFile(sidecar: SidecarWriter? = nil, notice: ((String) -> String)? = nil) -> QueuedFile {
-        let seconds = nextSeconds.take() ?? time(nil)
+    /// The next file. The user is told the `reason` for it.
+    func makeFile(sidecar: SidecarWriter? = nil, reason: String? = nil) -> QueuedFile {
+        let seconds = nextSeconds.take() ?? Int(WallClock.milliseconds / 1000)
         let isFirst = fileCount.add(1, ordering: .relaxed).oldValue == 0
         let file = QueuedFile(on: self, canSeek: !isFirst || files.canSeekInFirst, sidecar: sidecar)
-        writes.add { [files, catalog, syncs, report, target = file.target] () throws(StageError) in
+        writes.add { [files, catalog, syncs, report, traits, target = file.target] () throws(StageError) in
             let opened = try files.next(at: seconds)
             target.file = opened
+            traits.sizeLimit.min(opened.findSizeLimit(), ordering: .relaxed)
+            if let type = opened.typeThatSyncsWholeFiles {
+                target.isSyncedWhileOpen = false
+                if !traits.syncsWholeFiles.exchange(true, ordering: .relaxed) {
+                    report(
+                        "each sync on \(type) may store the whole file again, so only finished files are synced"
+                    )
+                }
+            }
             if isFirst { syncs.add(catalog.begin) }
-            if let notice { report(notice(opened.path)) }
+            if let reason { report("\(reason); the recording continues in \(opened.path)") }
         }
         return file
     }
@@ -142,12 +161,16 @@ final class RecordingDisk {
         writes.add(isUrgent: false) { [unsynced, spares] () throws(StageError) in
             guard let file = target.file else { return }
             let bytes = block.take()
+            // A header that is rewritten refers to what follows it, which a power cut must not lose.
+            if position < target.position, target.isSyncedWhileOpen, target.syncsBeforeRewriting {
+                try file.syncContent()
+            }
             guard position == target.position || file.seek(to: position), file.write(bytes) >= 0 else {
                 throw file.failure ?? .cannotWrite(file.path)
             }
             target.position = position + Int64(bytes.count)
             target.sidecar?.write(beside: file)
-            unsynced.add(file)
+            if target.isSyncedWhileOpen { unsynced.add(file) }
             spares.blocks.withLock { if $0.count < RecordingDisk.spareLimit { $0.append(block) } }
         }
     }

@@ -1,39 +1,23 @@
 import FreshetCore
-import Glibc
 
-/// Deletes a recording's oldest files when they are too old or too large together.
+/// Deletes a recording's oldest files when they are too old or too large together. It serves `keep` and `rewind`.
 ///
 /// It deletes only a file that it is given, and that is still a regular file of the listed size. The newest file is never
 /// deleted for its size. A limit that looks like a slip spares the files from before it was set.
 struct RecordingRetention {
-    /// Files, oldest first, with the second of their last write.
-    private struct Files {
-        var entries: ArraySlice<(file: RecordedFile, written: Int)> = []
-        var byteCount: Int64 = 0
-
-        mutating func append(_ file: RecordedFile, written: Int) {
-            entries.append((file, written))
-            byteCount += file.byteCount
-        }
-
-        mutating func removeFirst() -> RecordedFile {
-            let file = entries.removeFirst().file
-            byteCount -= file.byteCount
-            return file
-        }
-    }
-
     /// So many of the last files show how large a segment is.
     private static let sampleCount = 10
+    /// A download keeps a file for so many milliseconds beyond its age limit.
+    private static let downloadMilliseconds: Int64 = 3_600_000
 
     /// What to tell the user, until it is taken.
     var notices: [String] = []
     private let limits: RetentionLimits
-    private let folder: String
-    private let rule: FileRule
-    private var kept = Files()
+    private let remover: FileRemover
+    private var kept: RetainedFiles
     /// The files that were recorded under other limits, if one of the present limits is doubtful from the start.
-    private var spared = Files()
+    private var spared: RetainedFiles
+    private var clockOffset: Int64
     private var isAgeDoubtful = false
     private var isSizeDoubtful = false
     private var hasApplied = false
@@ -42,14 +26,17 @@ struct RecordingRetention {
     /// allows.
     init(
         _ limits: RetentionLimits, segment: Nanoseconds, folder: String, earlier: [RecordedFile],
-        rule: FileRule = .unrestricted
+        rule: FileRule = .unrestricted, clock: RecordingClock = .read()
     ) {
-        self.rule = rule
         self.limits = limits
-        self.folder = folder
+        remover = FileRemover(folder: folder, rule: rule)
+        clockOffset = clock.offset
         // A name that was used again stands for its newest file.
         var seen: Set<String> = []
-        for file in earlier.reversed().filter({ seen.insert($0.path).inserted }).reversed() { append(file) }
+        let files = Array(earlier.reversed().filter { seen.insert($0.path).inserted }.reversed())
+        let lag = limits.age == .zero ? 0 : remover.timeLag
+        kept = RetainedFiles(earlier: files, lag: lag, clock: clock)
+        spared = RetainedFiles(lag: lag, clock: clock)
         // The duration of a file that was cut short is an estimate.
         let rates = kept.entries.suffix(RecordingRetention.sampleCount).map {
             Double($0.file.byteCount) / Double(max($0.file.duration, .seconds(1)).count)
@@ -64,28 +51,58 @@ struct RecordingRetention {
     /// The paths of the files that it knows.
     var paths: Set<String> { Set((spared.entries + kept.entries).map(\.file.path)) }
 
-    /// Notes a file that has just been listed.
-    mutating func add(_ file: RecordedFile) {
-        append(file)
+    /// The steady time at which the oldest file was written.
+    var oldestTime: Int64? { (spared.entries.first ?? kept.entries.first)?.written }
+
+    /// Notes a file that has been completed just now, or else since the steady time `earliest`. It may have been begun
+    /// under other limits.
+    mutating func add(_ file: RecordedFile, since earliest: Int64 = .max, clock: RecordingClock = .read()) {
+        followStep(of: clock)
+        if isAgeDoubtful, SegmentMark(of: file.path)?.limits ?? limits.label != limits.label {
+            spared.append(file, since: earliest, clock: clock)
+        } else {
+            kept.append(file, since: earliest, clock: clock)
+        }
         checkSize(segmentByteCount: Double(file.byteCount))
     }
 
-    /// Deletes what is over the limits at wall-clock `seconds`.
-    mutating func apply(at seconds: Int) {
+    /// Forgets the files at `paths`, which somebody else has deleted.
+    mutating func forget(_ paths: Set<String>) {
+        if paths.isEmpty { return }
+        spared.remove { paths.contains($0.path) }
+        kept.remove { paths.contains($0.path) }
+    }
+
+    /// Deletes what is over the limits at the time of `clock`.
+    mutating func apply(clock: RecordingClock = .read()) {
+        followStep(of: clock)
         let before = total
         defer { if !exchange(&hasApplied, with: true) { reportDeletions(since: before) } }
-        let age = limits.age
-        func isOld(_ written: Int) -> Bool { age > .zero && .seconds(Int64(seconds - written)) > age }
-        while let written = spared.entries.first?.written,
-            isOld(written) && !isAgeDoubtful || isTooLarge && !isSizeDoubtful
-        {
+        let age = limits.age.count / 1_000_000
+        func hasExpired(_ files: inout RetainedFiles) -> Bool {
+            guard age > 0, let entry = files.first(olderThan: age, clock: clock) else { return false }
+            return clock.now - entry.written > age + Self.downloadMilliseconds
+                || !ReaderLock.isHeld(path: entry.file.path)
+        }
+        while !spared.entries.isEmpty {
+            let isOld = isAgeDoubtful ? false : hasExpired(&spared)
+            guard isOld || isTooLarge && !isSizeDoubtful else { break }
             delete(spared.removeFirst())
         }
-        while let written = kept.entries.first?.written,
-            isOld(written) || isTooLarge && kept.entries.count > 1
-        {
-            delete(kept.removeFirst())
-        }
+        while hasExpired(&kept) || isTooLarge && kept.entries.count > 1 { delete(kept.removeFirst()) }
+    }
+
+    /// Deletes the file of ``oldestTime``, whatever the limits.
+    mutating func deleteOldest() {
+        delete(spared.entries.isEmpty ? kept.removeFirst() : spared.removeFirst())
+    }
+
+    private mutating func followStep(of clock: RecordingClock) {
+        guard let notice = clock.stepNotice(since: exchange(&clockOffset, with: clock.offset)) else { return }
+        let lag = remover.timeLag
+        spared.followStep(of: clock, lag: lag)
+        kept.followStep(of: clock, lag: lag)
+        notices.append(notice)
     }
 
     private var total: (count: Int, byteCount: Int64) {
@@ -106,10 +123,6 @@ struct RecordingRetention {
             && spared.entries.count + kept.entries.count > 1
     }
 
-    private mutating func append(_ file: RecordedFile) {
-        if let written = RecordingRetention.lastWrite(of: file) { kept.append(file, written: written) }
-    }
-
     private mutating func checkSize(segmentByteCount: Double) {
         guard limits.byteCount > 0, !isSizeDoubtful, segmentByteCount > Double(limits.byteCount) else {
             return
@@ -120,51 +133,17 @@ struct RecordingRetention {
     }
 
     private mutating func spareEarlierFiles() {
-        for entry in exchange(&kept, with: Files()).entries {
-            if SegmentMark(of: entry.file.path)?.limits != limits.label {
-                spared.append(entry.file, written: entry.written)
-            } else {
-                kept.append(entry.file, written: entry.written)
-            }
-        }
+        let label = limits.label
+        spared = kept.remove { SegmentMark(of: $0.path)?.limits != label }
         guard !spared.entries.isEmpty else { return }
         let files = RecordedFile.countText(spared.entries.count, byteCount: spared.byteCount)
         notices.append(
-            "\(isAgeDoubtful ? "keep" : "keep-size") may be a slip, so it does not delete the \(files) that were "
-                + "recorded under other limits; write one of more than a segment, such as "
+            "\(isAgeDoubtful ? limits.ageName : "keep-size") may be a slip, so it does not delete the \(files) that "
+                + "were recorded under other limits; write one of more than a segment, such as "
                 + (isAgeDoubtful ? "30d or 90min" : "50GB"))
     }
 
     private mutating func delete(_ file: RecordedFile) {
-        do { try rule.check(file.path, for: .output) } catch {
-            return notices.append("cannot delete a listed file: \(error.message)")
-        }
-        if RecordingRetention.lastWrite(of: file) == nil {
-            if stat.of(file.path) != nil { notices.append("\(file.path) was changed, so it is not deleted") }
-        } else if unlink(file.path) == 0 {
-            Sidecar.remove(of: file.path)
-            removeEmptyFolders(above: file.path)
-        } else if errno != ENOENT {
-            let reason = FileBytes.errorText()
-            notices.append("cannot delete \(file.path): \(reason)")
-        }
-    }
-
-    /// Folders that the name's fields made, such as one for each day.
-    private func removeEmptyFolders(above path: String) {
-        let parent = Folder.containing(path)
-        if parent != ".", parent.count > folder.count, rule.allows(parent, for: .folder), rmdir(parent) == 0 {
-            removeEmptyFolders(above: parent)
-        }
-    }
-
-    /// When `file` was last written; `nil` when it is gone or is not what the index says.
-    private static func lastWrite(of file: RecordedFile) -> Int? {
-        var status = stat()
-        guard lstat(file.path, &status) == 0, status.fileType == S_IFREG, status.st_size == file.byteCount
-        else {
-            return nil
-        }
-        return status.st_mtim.tv_sec
+        do { try remover.remove(file) } catch { notices.append(error.message) }
     }
 }

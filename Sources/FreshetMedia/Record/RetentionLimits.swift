@@ -1,7 +1,7 @@
 package import FreshetCore
 
 /// How much of a recording is kept, and whether that looks like a slip.
-package struct RetentionLimits: Sendable {
+package struct RetentionLimits: Equatable, Sendable {
     /// Somebody who writes a smaller number without a unit may mean days.
     private static let doubtfulNumberLimit = 1000.0
 
@@ -12,9 +12,20 @@ package struct RetentionLimits: Sendable {
     /// The limits as the user has written them.
     package var ageText = ""
     package var sizeText = ""
+    /// The setting that gives the age.
+    private(set) var ageName = "keep"
+    /// No file was recorded under a longer age, so this one is harmless even if it is a slip.
+    var isAgeHarmless = false
 
     /// No limits.
     package init() {}
+
+    /// Those of a channel's own recording for `rewind`, which the user has written as `text`.
+    package init(rewind: Nanoseconds, text: String) {
+        age = rewind
+        ageText = text
+        ageName = "rewind"
+    }
 
     /// True when there is a limit.
     package var isSet: Bool { age > .zero || byteCount > 0 }
@@ -24,7 +35,7 @@ package struct RetentionLimits: Sendable {
 
     /// True when the age is probably not what was meant, for segments of the length `segment`.
     func isAgeDoubtful(segment: Nanoseconds) -> Bool {
-        guard age > .zero else { return false }
+        guard age > .zero, !isAgeHarmless else { return false }
         // An M may stand for months.
         let number = Double(ageText.hasSuffix("M") ? ageText.dropLast() : ageText[...])
         return age < segment || number ?? .infinity < RetentionLimits.doubtfulNumberLimit
@@ -34,9 +45,10 @@ package struct RetentionLimits: Sendable {
     package func warnings(segment: Nanoseconds) -> [String] {
         var warnings: [String] = []
         if age > .zero, Double(ageText) != nil {
-            warnings.append("keep \(ageText) has no unit, and is read as seconds; write \(ageText)d for days")
+            warnings.append(
+                "\(ageName) \(ageText) has no unit, and is read as seconds; write \(ageText)d for days")
         } else if age > .zero, ageText.hasSuffix("M") {
-            warnings.append("keep \(ageText) is read as minutes; for months, write days such as 30d")
+            warnings.append("\(ageName) \(ageText) is read as minutes; for months, write days such as 30d")
         }
         if Double(sizeText) != nil {
             warnings.append(
@@ -44,7 +56,7 @@ package struct RetentionLimits: Sendable {
         }
         if age > .zero, age < segment {
             warnings.append(
-                "keep is shorter than a segment, so each file is deleted soon after it is finished")
+                "\(ageName) is shorter than a segment, so each file is deleted soon after it is finished")
         }
         return warnings
     }

@@ -17,11 +17,14 @@ struct SegmentMark {
     var milliseconds: Int?
     /// The ``RetentionLimits/label`` under which it was recorded.
     var limits: String
-    /// The index's name, without its folder.
+    /// The index's name, without its folder; empty without an index.
     var indexName: String
 
     /// True for a file that was recorded with retention.
     var hasLimits: Bool { limits != RetentionLimits().label }
+
+    /// The age limit under which it was recorded.
+    var ageLimit: Nanoseconds? { Int64(limits.prefix { $0 != "/" }.prefix(12)).map(Nanoseconds.milliseconds) }
 
     /// Marks the file at `path`.
     func write(to path: String) {
@@ -58,7 +61,8 @@ struct SegmentMark {
     static func read(_ attribute: String, of path: String, fieldCount: Int) -> [String] {
         withUnsafeTemporaryAllocation(byteCount: 2 * Int(PATH_MAX), alignment: 1) { bytes in
             let count = max(0, getxattr(path, attribute, bytes.baseAddress, bytes.count))
-            let fields = bytes[..<count].split(separator: UInt8(ascii: " "), maxSplits: fieldCount - 1)
+            let fields = bytes[..<count].split(
+                separator: UInt8(ascii: " "), maxSplits: fieldCount - 1, omittingEmptySubsequences: false)
             return fields.count == fieldCount ? fields.map { String(decoding: $0, as: UTF8.self) } : []
         }
     }

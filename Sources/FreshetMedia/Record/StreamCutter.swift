@@ -13,6 +13,8 @@ public struct StreamCutter {
     public var tables: [UInt8] { finder.reader.tables }
     /// The last packet was of the track that has the keyframes. Those that only continue it need not be shown.
     package var isInFrame: Bool { lastPID == finder.pid }
+    /// The type of that track in the PMT.
+    var streamType: UInt8 { finder.streamType }
     /// True when a part also ends where no keyframe is to be expected.
     var alwaysEnds = false
     /// True when it looks at every frame, for ``isAtKeyframe``.
@@ -25,6 +27,8 @@ public struct StreamCutter {
     private var played = PlayedTime()
     /// How much was played before the last cut, in 90 kHz ticks.
     private var cutTicks: Int64 = 0
+    /// How much was played when an earlier cut was requested.
+    private var requestTicks: Int64?
 
     /// A cutter of parts of at least `lengthMicroseconds`; `nil` for one that only tells how much is played.
     public init(lengthMicroseconds: Int64?) { length = lengthMicroseconds.map { $0 * 9 / 100 } ?? .max }
@@ -51,11 +55,23 @@ public struct StreamCutter {
             }
             guard alwaysEnds, played.isLeadingStopped, overdueTicks >= 0 else { return false }
         }
-        cutTicks = played.ticks ?? 0
+        noteCut()
         return true
     }
 
-    private var overdueTicks: Int64 { (played.ticks ?? 0) - cutTicks - length }
+    private var overdueTicks: Int64 {
+        let ticks = played.ticks ?? 0
+        return requestTicks.map { max(0, ticks - $0) } ?? ticks - cutTicks - length
+    }
+
+    /// Makes a cut due now, whatever the part's length.
+    mutating func requestCut() { if overdueTicks < 0 { requestTicks = played.ticks ?? 0 } }
+
+    /// A new part begins here.
+    mutating func noteCut() {
+        cutTicks = played.ticks ?? 0
+        requestTicks = nil
+    }
 
     /// Packets have come for a further `duration` of the wall clock, which counts where the stream has no clock.
     mutating func noteArrival(after duration: Nanoseconds) {
@@ -64,7 +80,7 @@ public struct StreamCutter {
 
     /// Ends the part at an outage, which does not count as played.
     mutating func cutAtOutage() {
-        cutTicks = played.ticks ?? 0
+        noteCut()
         played.interrupt()
     }
 }

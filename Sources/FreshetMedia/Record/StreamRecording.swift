@@ -7,6 +7,8 @@ final class StreamRecording {
     /// How long the files and the recording are.
     struct Options {
         var segmentMicroseconds: Int64 = 0
+        /// Segments end by the local clock.
+        var isAligned = false
         var durationNanoseconds: Int64 = 0
         var isListed = false
         var sidecars: SidecarRecorder?
@@ -24,8 +26,11 @@ final class StreamRecording {
     @exclusivity(unchecked) private var file: QueuedFile?
     @exclusivity(unchecked) private var cutter: StreamCutter
     @exclusivity(unchecked) private var sidecars: SidecarRecorder?
-    /// The cutter only measures the duration, since the recording has neither segments nor a limit.
-    private let isUncut: Bool
+    @exclusivity(unchecked) private var alignment: SegmentAlignment?
+    /// The recording has neither segments nor a limit, so the cutter only measures the duration.
+    private let isUnlimited: Bool
+    /// The file is nearly as large as it may be.
+    @exclusivity(unchecked) private var isFull = false
     @exclusivity(unchecked) private var begun: Instant?
     @exclusivity(unchecked) private var fileBegun: Instant?
     @exclusivity(unchecked) private var latest = Instant.zero
@@ -37,12 +42,13 @@ final class StreamRecording {
         self.options = options
         self.disk = disk
         let segment = options.segmentMicroseconds > 0 ? options.segmentMicroseconds : nil
-        var cutter = StreamCutter(lengthMicroseconds: segment)
+        var cutter = StreamCutter(lengthMicroseconds: options.isAligned ? nil : segment)
         cutter.alwaysEnds = true
         cutter.findsKeyframes = options.sidecars != nil
         sidecars = options.sidecars
         self.cutter = cutter
-        isUncut = segment == nil && !options.isListed && options.durationNanoseconds == 0
+        alignment = options.isAligned ? segment.map(SegmentAlignment.init) : nil
+        isUnlimited = segment == nil && !options.isListed && options.durationNanoseconds == 0
     }
 
     /// Writes the bytes of one packet.
@@ -58,14 +64,16 @@ final class StreamRecording {
             isComplete = true
             return
         }
-        var file = openFile()
         let bytes = packet.unsafeBytes
+        sidecars?.begin(packet, now: now)
+        var file = fileWithSpace(for: bytes.count, now: now)
+        if alignment?.hasPassed() == true || sidecars?.hasClockStepped == true { cutter.requestCut() }
+        let isUncut = isUnlimited && !isFull
         if isUncut { measure(bytes) }
         guard !isUncut, bytes.count % TSPacket.byteCount == 0 else {
             return file.append(bytes)
         }
         var written = 0
-        sidecars?.begin(packet, now: now)
         for offset in stride(from: 0, to: bytes.count, by: TSPacket.byteCount) {
             let one = UnsafeRawBufferPointer(
                 rebasing: bytes[offset..<offset + TSPacket.byteCount])
@@ -75,13 +83,13 @@ final class StreamRecording {
                 return file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<offset]))
             }
             guard isCut else {
-                sidecars?.take(at: file.byteCount + Int64(offset - written), of: file, cutter: cutter)
+                sidecars?.take(one, at: file.byteCount + Int64(offset - written), of: file, cutter: cutter)
                 continue
             }
             file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<offset]))
             written = offset
             file = beginNextFile(now: now)
-            sidecars?.take(at: 0, of: file, cutter: cutter)
+            sidecars?.take(one, at: 0, of: file, cutter: cutter)
         }
         file.append(UnsafeRawBufferPointer(rebasing: bytes[written...]))
     }
@@ -113,9 +121,24 @@ final class StreamRecording {
 
     private func openFile() -> QueuedFile {
         if let file { return file }
-        let next = disk.makeFile(sidecar: sidecars?.makeWriter())
+        let reason = exchange(&isFull, with: false) ? disk.sizeLimit.reason : nil
+        let next = disk.makeFile(sidecar: sidecars?.beginSegment(), reason: reason)
         file = next
+        _ = alignment?.hasPassed()
         return next
+    }
+
+    /// The open file, or the next one if that cannot take `byteCount` more bytes. Near its limit, a cut is due.
+    private func fileWithSpace(for byteCount: Int, now: Instant) -> QueuedFile {
+        let file = openFile()
+        let size = file.byteCount + Int64(byteCount)
+        let limit = disk.sizeLimit
+        guard size >= limit.soft, file.byteCount > 0 else { return file }
+        isFull = true
+        cutter.requestCut()
+        guard size >= limit.hard else { return file }
+        cutter.noteCut()
+        return beginNextFile(now: now)
     }
 
     private func beginNextFile(now: Instant) -> QueuedFile {

@@ -3,6 +3,7 @@ import FreshetCore
 /// Turns a span of a channel's recording into one MP4 file. It waits for the disk, and is for one thread at a time.
 ///
 /// An MP4 file has one header. So it first looks at each point where the tracks may change, and writes only if all fit.
+/// It keeps the segments and the view with which it has begun, and fails if one of those segments is deleted.
 package final class ClipRemuxer {
     /// What comes of the span. Anything but bytes is the last.
     package enum Output: Sendable {
@@ -19,6 +20,10 @@ package final class ClipRemuxer {
     private static let roundingMilliseconds: Int64 = 1000
 
     private let index: RewindIndex
+    private let list: SegmentList
+    private var lock: ReaderLock?
+    /// The segments that were gone before it began to write.
+    private var missingPaths: Set<String> = []
     private var span: Range<Int64>
     /// `nil` once all places have been looked at.
     private var survey: RecordingReader?
@@ -38,23 +43,29 @@ package final class ClipRemuxer {
     package init(of index: RewindIndex, span: Range<Int64>, view: RewindView) {
         self.index = index
         self.span = span
-        let cursor = RecordingCursor(in: index, at: span.lowerBound, view: view)
+        let view = index.narrowed(view)
+        list = index.withList { $0 }
+        let cursor = RecordingCursor(in: index, at: span.lowerBound, view: view, fixedList: list)
         survey = RecordingReader(cursor)
         reader = RecordingReader(cursor)
     }
 
-    /// Reads about a second of what `view` has, and returns what comes of that; `nil` when all is done.
-    package func advance(view: RewindView) -> [Output]? {
+    /// Reads about a second, and returns what comes of that; `nil` when all is done.
+    package func advance() -> [Output]? {
         if isDone { return nil }
-        reader.cursor.view = view
+        if let path = reader.cursor.path, path != lock?.path { lock = ReaderLock(path: path) }
         let last = survey == nil ? write() : look()
         isDone = last != nil
+        if isDone { lock = nil }
         return (bytes.isEmpty ? [] : [.bytes(exchange(&bytes, with: []))]) + (last.map { [$0] } ?? [])
     }
 
     /// Reads the next step that tells the tracks after a possible change.
     private func look() -> Output? {
         while let step = survey?.cursor.next(), step.entry.start < span.upperBound {
+            if !formats.isEmpty, step.entry.flags.contains(.newParameterSets) {
+                writer.hasChangingParameterSets = true
+            }
             let isStart = step.isStart || step.entry.flags.contains(.newTables)
             guard isStart || surveyedTime != nil else { continue }
             let time = isStart ? step.entry.start : surveyedTime ?? 0
@@ -67,10 +78,18 @@ package final class ClipRemuxer {
                 }
             }
             guard formats.count > 1, let (time, next) = formats.popLast() else { return nil }
-            if next.tracks.elementsEqual(formats[0].format.tracks, by: ClipWriter.fits) { return nil }
+            let tracks = formats[0].format.tracks
+            if next.tracks.elementsEqual(tracks, by: ClipWriter.fits) {
+                if zip(next.tracks, tracks).contains(where: { $0.isVideo && $0.extradata != $1.extradata }) {
+                    writer.hasChangingParameterSets = true
+                }
+                return nil
+            }
             if time <= span.lowerBound + Self.roundingMilliseconds {
                 formats = [(time, next)]
-                reader = RecordingReader(RecordingCursor(in: index, at: time, view: reader.cursor.view))
+                writer.hasChangingParameterSets = false
+                reader = RecordingReader(
+                    RecordingCursor(in: index, at: time, view: reader.cursor.view, fixedList: list))
             } else if time >= span.upperBound - Self.roundingMilliseconds {
                 span = span.lowerBound..<time
             } else {
@@ -78,12 +97,16 @@ package final class ClipRemuxer {
             }
             return nil
         }
-        survey = nil
+        missingPaths = survey.take()?.cursor.deletedPaths ?? []
         return nil
     }
 
     private func write() -> Output? {
-        guard let step = reader.cursor.next(), step.entry.start < span.upperBound else { return complete() }
+        let step = reader.cursor.next()
+        guard reader.cursor.deletedPaths.isSubset(of: missingPaths) else {
+            return .failure("one of its segments has been deleted")
+        }
+        guard let step, step.entry.start < span.upperBound else { return complete() }
         if step.entry.end > span.upperBound { writer.end(after: (span.upperBound - step.entry.start) * 1000) }
         reader.read(step) { () throws(StageError) in
             writer.beginPart()

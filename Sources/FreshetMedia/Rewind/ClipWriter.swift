@@ -7,6 +7,8 @@ final class ClipWriter: FrameWriter {
     private(set) var failure: StageError?
     /// A track that the header lacks has been left out.
     private(set) var hasLeftOutTrack = false
+    /// The header is to say that the video has its parameter sets in its frames. Fewer players open such a file.
+    var hasChangingParameterSets = false
     private let output: MuxedBytes
     private var header: MediaFormat?
     private var muxer: MediaMuxer?
@@ -56,6 +58,11 @@ final class ClipWriter: FrameWriter {
         timeline.begin(format)
         numbers = format.tracks.map { track in header?.tracks.firstIndex { ClipWriter.fits(track, $0) } }
         if numbers.contains(nil) { hasLeftOutTrack = true }
+        if header?.tracks.contains(where: \.isVideo) == true,
+            zip(format.tracks, numbers).contains(where: { $0.isVideo && $1 == nil })
+        {
+            failure = .failure("its video changes in a way that one MP4 file cannot hold")
+        }
     }
 
     private func write(_ sample: Sample) throws(StageError) {
@@ -70,6 +77,7 @@ final class ClipWriter: FrameWriter {
         if muxer == nil {
             guard number == 0, sample.isKeyframe else { return }
             var options = MediaMuxer.Options(container: .fragmentedMP4, zeroMicroseconds: time)
+            options.hasChangingParameterSets = hasChangingParameterSets
             options.advice = "a clip is not transcoded"
             muxer = try MediaMuxer(track.ffmpeg, header, into: output, options)
             if let remaining { end = time + remaining }

@@ -14,23 +14,32 @@ struct RecordingCursor {
     var view: RewindView
     /// A segment was damaged or deleted, until that is taken.
     var hasSkipped = false
+    /// The segments that it has found deleted.
+    private(set) var deletedPaths: Set<String> = []
     private let index: RewindIndex
+    /// The segments of a reader who does not follow the index.
+    private let fixedList: SegmentList?
     /// The time at which to begin, until the first segment has been opened.
     private var wantedTime: Int64?
     private var segment: SegmentList.Segment?
     private var entries: ArraySlice<SidecarEntry> = []
     private var needsKeyframe = true
 
-    /// A cursor at the last keyframe up to `time`, or else at the next one.
-    init(in index: RewindIndex, at time: Int64, view: RewindView) {
+    /// A cursor at the last keyframe up to `time`, or else at the next one. With a `fixedList`, it reads those segments
+    /// and all that `view` has of them, whatever becomes of the index.
+    init(in index: RewindIndex, at time: Int64, view: RewindView, fixedList: SegmentList? = nil) {
         self.index = index
+        self.fixedList = fixedList
         self.view = view
         wantedTime = time
     }
 
+    /// The segment that it reads, or with which it begins in its fixed list.
+    var path: String? { (segment ?? wantedTime.flatMap { fixedList?.segment(at: $0, for: view) })?.path }
+
     /// The next step; `nil` at the end of the recording.
     mutating func next() -> Step? {
-        let view = index.narrowed(view)
+        let view = fixedList == nil ? index.narrowed(view) : view
         repeat {
             while let entry = entries.popFirst() {
                 if entry.flags.contains(.discontinuity) || !view.allows(entry) { needsKeyframe = true }
@@ -60,6 +69,7 @@ struct RecordingCursor {
         guard let path = segment?.path else { return }
         if stat.of(path) == nil {
             entries = []
+            deletedPaths.insert(path)
             if RewindScanner.noteDeletion(of: [path], in: index) { hasSkipped = true }
         } else {
             hasSkipped = true
@@ -70,13 +80,13 @@ struct RecordingCursor {
     private mutating func openSegment(for view: RewindView) -> Bool {
         let former = segment
         let time = wantedTime.take()
-        let next = index.withList { list in
+        func find(in list: SegmentList) -> SegmentList.Segment? {
             if let time { return list.segment(at: time, for: view) }
             return former.flatMap { list.segment(after: $0, for: view) }
         }
-        guard let next else { return false }
+        guard let next = fixedList.map(find) ?? index.withList(find) else { return false }
         segment = next
-        entries = RewindScanner.entries(of: next.path, for: index).prefix { $0.endOffset <= next.byteCount }
+        entries = next.align(RewindScanner.entries(of: next.path, for: index))[...]
         if entries.isEmpty { skip(because: "its keyframes cannot be read") }
         if let former, former.path == next.path {
             entries = entries.drop { $0.offset < former.byteCount }

@@ -1,5 +1,4 @@
 package import FreshetCore
-import FreshetThreads
 import Synchronization
 
 /// What one channel has recorded for viewers who rewind. It outlasts the channel's runs, and no call waits for the disk.
@@ -14,7 +13,20 @@ package final class RewindIndex: Sendable {
         var isLoaded = false
         /// Counts the recordings that it has followed, so that the scanner of a former one adds nothing.
         var generation = 0
+        /// The ``RecordingClock/offset`` that the list has followed.
+        var clockOffset = RecordingClock.read().offset
+
+        /// Keeps the recording out of the future after the clock has been set back, and returns the time.
+        mutating func followClock() -> Int64 {
+            let clock = RecordingClock.read()
+            if clock.offset < exchange(&clockOffset, with: clock.offset) { list.moveBack(before: clock.wall) }
+            return clock.wall
+        }
     }
+
+    /// A clock that is in the wrong time zone is off by less. Segments of earlier runs that lie further in the future are
+    /// not moved, since the clock has probably not been set yet.
+    private static let clockErrorLimit: Int64 = 2 * 86_400_000
 
     /// Where the channel has its own recording.
     package let folder: RewindFolder?
@@ -23,6 +35,8 @@ package final class RewindIndex: Sendable {
     let report: @Sendable (String) -> Void
     private let state = Mutex(State())
     private let openNanoseconds = Atomic(Instant.distantFuture.nanoseconds)
+    private let backupNanoseconds = Atomic(Instant.distantFuture.nanoseconds)
+    private let receivesLive = Atomic(false)
 
     /// An empty index of the closed `channel`, which has its own recording in `folder`.
     package init(channel: String, folder: RewindFolder? = nil, report: @escaping @Sendable (String) -> Void) {
@@ -37,6 +51,24 @@ package final class RewindIndex: Sendable {
         set { openNanoseconds.store(newValue.nanoseconds, ordering: .relaxed) }
     }
 
+    /// Media that arrives from this time on is the backup's. While the programme plays, it is in the distant future.
+    package var backupSince: Instant {
+        get { Instant(nanoseconds: backupNanoseconds.load(ordering: .relaxed)) }
+        set { backupNanoseconds.store(newValue.nanoseconds, ordering: .relaxed) }
+    }
+
+    /// The channel's source is a receiver, whose packets say when they have arrived.
+    package var isReceivedLive: Bool {
+        get { receivesLive.load(ordering: .relaxed) }
+        set { receivesLive.store(newValue, ordering: .relaxed) }
+    }
+
+    /// All before this time is hidden from every view.
+    package var hiddenBefore: Int64 {
+        get { state.withLock { $0.hiddenBefore } }
+        set { state.withLock { $0.hiddenBefore = newValue } }
+    }
+
     /// How far back it reaches, in milliseconds; 0 while the channel has no `rewind`.
     package var window: Int64 { state.withLock { $0.window } }
     /// True once the sidecars of earlier runs have been read.
@@ -46,9 +78,6 @@ package final class RewindIndex: Sendable {
     func rule(for path: String) -> FileRule {
         folder?.contains(path) == true ? .unrestricted : state.withLock { $0.rule }
     }
-
-    /// Hides all before `time` from every view.
-    package func hide(before time: Int64) { state.withLock { $0.hiddenBefore = time } }
 
     /// Forgets all segments, and follows the channel's own recording and its `record` for `window`. Returns the scanner
     /// that finds their earlier segments; `nil` without a window.
@@ -66,13 +95,19 @@ package final class RewindIndex: Sendable {
     }
 
     /// What `view` has of the recording. The first span may begin before the window, which moves all the time.
-    package func spans(for view: RewindView) -> [Range<Int64>] {
+    package func spans(for view: RewindView) -> [RecordedSpan] {
         state.withLock { state in
-            let earliest = WallClock.milliseconds - state.window
+            let earliest = state.followClock() - state.window
             return state.list.spans(for: view.starting(at: state.hiddenBefore)).filter {
-                $0.upperBound > earliest
+                $0.times.upperBound > earliest
             }
         }
+    }
+
+    /// About how many bytes `view` has of `times`.
+    package func byteCount(of times: Range<Int64>, for view: RewindView) -> Int64 {
+        let view = narrowed(view)
+        return withList { $0.byteCount(of: times, for: view) }
     }
 
     /// The bytes a second of the recording at `time`.
@@ -83,7 +118,10 @@ package final class RewindIndex: Sendable {
 
     /// `view` within what every viewer may see now.
     func narrowed(_ view: RewindView) -> RewindView {
-        state.withLock { view.starting(at: max($0.hiddenBefore, WallClock.milliseconds - $0.window)) }
+        state.withLock { state in
+            let now = state.followClock()
+            return view.starting(at: max(state.hiddenBefore, now - state.window))
+        }
     }
 
     func withList<Result: Sendable>(_ body: (SegmentList) -> Result) -> Result {
@@ -92,15 +130,37 @@ package final class RewindIndex: Sendable {
 
     /// The recorder has written `entries` of the segment at `path`.
     func append(_ entries: [SidecarEntry], to path: String) {
-        state.withLock { if $0.window > 0 { $0.list.append(entries, to: path) } }
+        state.withLock { state in
+            guard state.window > 0 else { return }
+            let now = state.followClock()
+            state.list.append(entries, to: path)
+            // The segment may have begun before a step of the clock.
+            if let last = state.list.segments.last, last.path == path,
+                last.end > now + RecordingClock.stepLimit
+            {
+                state.list.moveBack(before: now)
+            }
+        }
     }
+
+    /// The sidecars of `segments` have their times.
+    func noteSaved(_ segments: [SegmentList.Segment]) { state.withLock { $0.list.noteSaved(segments) } }
 
     /// The scanner of `generation` has found `segments`. Returns false if that is outdated.
     func insert(_ segments: [SegmentList.Segment], generation: Int) -> Bool {
         state.withLock { state in
             guard generation == state.generation else { return false }
-            if !segments.isEmpty { state.list.insert(segments) }
             state.isLoaded = true
+            let now = state.followClock()
+            if segments.isEmpty { return true }
+            let known = Set(state.list.segments.map(\.path))
+            var found = SegmentList()
+            found.insert(segments.filter { !known.contains($0.path) })
+            let lead = (found.segments.last?.end ?? 0) - now
+            if (RecordingClock.stepLimit..<Self.clockErrorLimit).contains(lead) {
+                found.moveBack(before: min(now, state.list.segments.first?.start ?? now))
+            }
+            state.list.insert(found.segments)
             return true
         }
     }
@@ -108,7 +168,7 @@ package final class RewindIndex: Sendable {
     /// Forgets the segments at `paths`, and those that have left the window.
     func remove(_ paths: Set<String>) {
         state.withLock { state in
-            let earliest = WallClock.milliseconds - state.window
+            let earliest = state.followClock() - state.window
             guard !paths.isEmpty || state.list.segments.first?.end ?? .max < earliest else { return }
             state.list.removeAll { $0.end < earliest || paths.contains($0.path) }
         }

@@ -12,7 +12,10 @@ struct RewindMark {
     var isOpen: Bool
     var channel: String
 
-    /// Marks the file at `path`, which has `byteCount` bytes.
+    /// The start of the file at `path`, also if it has grown since it was marked.
+    static func start(of path: String) -> Int64? { RewindMark(of: path, byteCount: 0)?.start }
+
+    /// Marks the file at `path`, which has `byteCount` bytes. With 0, the mark tells only its start.
     func write(to path: String, byteCount: Int64) {
         let text = "\(byteCount) \(start) \(end) \(isOpen ? "open" : "closed") \(channel)"
         setxattr(path, Self.attribute, text, text.utf8.count, 0)

@@ -17,6 +17,7 @@ package final class RewindScanner: @unchecked Sendable {
     /// The segments that need a new sidecar, the newest last; `nil` before the first call.
     private var unindexed: [String]?
     private var nextChecked = 0
+    private var clockOffset = RecordingClock.read().offset
 
     init(of recordings: [Recorder.Options], for index: RewindIndex, generation: Int) {
         self.recordings = recordings
@@ -26,7 +27,11 @@ package final class RewindScanner: @unchecked Sendable {
 
     /// Does what is due. Returns true when more is to be done at once.
     package func advance() -> Bool {
+        // After a step of the clock, other segments may be within the window.
+        let offset = RecordingClock.read().offset
+        if exchange(&clockOffset, with: offset) != offset { unindexed = nil }
         guard unindexed != nil else { return index.insert(recordings.flatMap(load), generation: generation) }
+        saveShifts()
         removeDeleted()
         let deadline = WallClock.milliseconds + Self.rebuildMilliseconds
         var rebuilt: [SegmentList.Segment] = []
@@ -80,11 +85,14 @@ package final class RewindScanner: @unchecked Sendable {
     /// The channel's segments of `recording` in the window that have a whole sidecar. The others are noted.
     private func load(_ recording: Recorder.Options) -> [SegmentList.Segment] {
         let earlier = EarlierFiles(recording)
-        let earliest = WallClock.milliseconds - index.window
+        let paths = earlier.folder.ownNames()
+        let lag =
+            paths.isEmpty ? 0 : FileRemover(folder: earlier.folder.path, rule: recording.fileRule).timeLag
+        let earliest = WallClock.milliseconds - index.window - lag
         lazy var listed = Set(earlier.listed { _ in }.map(\.path))
         var found: [SegmentList.Segment] = []
         var waiting: [(time: Int64, path: String)] = []
-        for path in earlier.folder.ownNames() {
+        for path in paths {
             guard let status = stat.of(path), status.modificationMilliseconds >= earliest,
                 recording.fileRule.allows(path, for: .input)
             else { continue }
@@ -102,6 +110,27 @@ package final class RewindScanner: @unchecked Sendable {
         }
         unindexed = (unindexed ?? []) + waiting.sorted(by: <).map(\.path)
         return found
+    }
+
+    /// Writes the times of the complete segments that a step of the clock has moved to their marks and sidecars.
+    private func saveShifts() {
+        let moved = index.withList { $0.segments.filter(\.hasUnsavedShift) }.filter {
+            $0.start >= 0 && !WriterLock.isHeld(path: $0.path)
+        }
+        for segment in moved {
+            let rule = index.rule(for: segment.path)
+            let entries = segment.align(Self.entries(of: segment.path, for: index))
+            guard !entries.isEmpty, rule.allows(segment.path, for: .output) else { continue }
+            RewindMark(
+                start: segment.start, end: segment.end, isOpen: segment.spans.allSatisfy(\.isOpen),
+                channel: index.channel
+            ).write(to: segment.path, byteCount: segment.byteCount)
+            do {
+                _ = try Sidecar(channel: index.channel, entries: entries).write(
+                    beside: segment.path, rule: rule)
+            } catch { index.report("a segment's keyframes are not saved: \(error.message)") }
+        }
+        if !moved.isEmpty { index.noteSaved(moved) }
     }
 
     /// Retention deletes the oldest segments, and a person any.

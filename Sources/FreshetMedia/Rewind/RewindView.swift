@@ -23,7 +23,8 @@ package struct RewindView: Hashable, Sendable {
         RewindView(openSince: max(openSince, time), closedSince: max(closedSince, time))
     }
 
-    func since(isOpen: Bool) -> Int64 { isOpen ? openSince : closedSince }
+    /// The earliest time of what was recorded with that protection; `Int64.max` if it has none of that.
+    package func since(isOpen: Bool) -> Int64 { isOpen ? openSince : closedSince }
 
     func allows(_ entry: SidecarEntry) -> Bool { entry.start >= since(isOpen: entry.flags.contains(.open)) }
 }

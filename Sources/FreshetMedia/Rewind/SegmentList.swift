@@ -1,10 +1,11 @@
 /// The times of a recording's segments, oldest first. Times are in Unix milliseconds.
 struct SegmentList {
-    /// Recorded time without a gap, and with one protection.
+    /// Recorded time without a gap, with one protection, and of the programme or the backup.
     struct Span {
-        let start: Int64
+        var start: Int64
         var end: Int64
         let isOpen: Bool
+        let isBackup: Bool
     }
 
     struct Segment {
@@ -12,15 +13,44 @@ struct SegmentList {
         /// There is at least one.
         var spans: [Span] = []
         var byteCount: Int64 = 0
+        /// What is added to the recorder's times, since the clock has been set back.
+        private(set) var shift: Int64 = 0
+        /// Its sidecar does not have that yet.
+        fileprivate(set) var hasUnsavedShift = false
 
         var start: Int64 { spans[0].start }
         var end: Int64 { spans[spans.count - 1].end }
 
         mutating func append(_ entries: [SidecarEntry]) {
             for entry in entries {
-                let span = Span(start: entry.start, end: entry.end, isOpen: entry.flags.contains(.open))
+                let span = Span(
+                    start: entry.start + shift, end: entry.end + shift, isOpen: entry.flags.contains(.open),
+                    isBackup: entry.flags.contains(.backup))
                 SegmentList.append(span, to: &spans)
                 byteCount = entry.endOffset
+            }
+        }
+
+        /// Those of its sidecar's `entries` that it has, on its own times.
+        func align(_ entries: [SidecarEntry]) -> [SidecarEntry] {
+            let known = entries.prefix { $0.endOffset <= byteCount }
+            let difference = end - (known.last?.end ?? end)
+            // The entries of a sidecar that was rebuilt differ a little.
+            guard abs(difference) > SegmentList.gapMilliseconds else { return Array(known) }
+            return known.map { entry in
+                var entry = entry
+                entry.start += difference
+                entry.end += difference
+                return entry
+            }
+        }
+
+        fileprivate mutating func move(by difference: Int64) {
+            shift += difference
+            hasUnsavedShift = true
+            for index in spans.indices {
+                spans[index].start += difference
+                spans[index].end += difference
             }
         }
     }
@@ -37,10 +67,11 @@ struct SegmentList {
     /// The spans of all segments, joined; `nil` after a change.
     private var joined: [Span]? { didSet { spansByView.removeAll(keepingCapacity: true) } }
     /// Each page asks four times a second, and most have the same view.
-    private var spansByView: [RewindView: [Range<Int64>]] = [:]
+    private var spansByView: [RewindView: [RecordedSpan]] = [:]
 
     private static func append(_ span: Span, to spans: inout [Span]) {
-        guard let last = spans.last, last.isOpen == span.isOpen, span.start - last.end <= gapMilliseconds
+        guard let last = spans.last, last.isOpen == span.isOpen, last.isBackup == span.isBackup,
+            span.start - last.end <= gapMilliseconds
         else {
             return spans.append(span)
         }
@@ -67,6 +98,29 @@ struct SegmentList {
         joined = nil
     }
 
+    /// Moves the segments that end after `time` back, with the earlier ones that are in their way. So all stay in the order
+    /// in which they were recorded, and before what is recorded from `time` on.
+    mutating func moveBack(before time: Int64) {
+        // A gap is to remain when the entries have come that the recorder still holds.
+        var limit = time - 2 * Self.gapMilliseconds - 1
+        for index in segments.indices.reversed() {
+            let segment = segments[index]
+            guard segment.end > (index == segments.count - 1 ? time : limit) else { break }
+            segments[index].move(by: limit - segment.end)
+            let gap = index > 0 ? segment.start - segments[index - 1].end : 0
+            limit = segments[index].start - min(gap, Self.gapMilliseconds + 1)
+            joined = nil
+        }
+    }
+
+    /// The sidecars of `saved` have their times.
+    mutating func noteSaved(_ saved: [Segment]) {
+        let shifts = Dictionary(saved.map { ($0.path, $0.shift) }) { first, _ in first }
+        for index in segments.indices where shifts[segments[index].path] == segments[index].shift {
+            segments[index].hasUnsavedShift = false
+        }
+    }
+
     mutating func removeAll(where isGone: (Segment) -> Bool) {
         segments.removeAll(where: isGone)
         joined = nil
@@ -85,29 +139,48 @@ struct SegmentList {
     }
 
     /// What `view` has of the recording.
-    mutating func spans(for view: RewindView) -> [Range<Int64>] {
+    mutating func spans(for view: RewindView) -> [RecordedSpan] {
         if let known = spansByView[view] { return known }
         if joined == nil {
             var all: [Span] = []
             for segment in segments { for span in segment.spans { Self.append(span, to: &all) } }
             joined = all
         }
-        var ranges = (joined ?? []).compactMap { span in
+        let visible = (joined ?? []).compactMap { span in
             let start = max(span.start, view.since(isOpen: span.isOpen))
-            return start <= span.end ? start..<span.end : nil
+            return start <= span.end ? RecordedSpan(times: start..<span.end, isBackup: span.isBackup) : nil
         }
         var gap = Self.gapMilliseconds
-        repeat {
-            ranges = ranges.reduce(into: []) { merged, range in
-                guard let last = merged.last, range.lowerBound - last.upperBound <= gap else {
-                    return merged.append(range)
-                }
-                merged[merged.count - 1] = last.lowerBound..<max(last.upperBound, range.upperBound)
-            }.filter { $0.upperBound - $0.lowerBound >= Self.shortestSpan }
+        var spans = Self.merge(visible, across: gap)
+        while spans.count > Self.spanLimit {
             gap *= 2
-        } while ranges.count > Self.spanLimit
-        if spansByView.count < Self.viewLimit { spansByView[view] = ranges }
-        return ranges
+            spans = Self.merge(spans.filter { !$0.isBackup || $0.times.count > gap }, across: gap)
+        }
+        if spansByView.count < Self.viewLimit { spansByView[view] = spans }
+        return spans
+    }
+
+    /// About how many bytes `view` has of `times`.
+    func byteCount(of times: Range<Int64>, for view: RewindView) -> Int64 {
+        let first = max(0, firstIndex { $0.start > times.lowerBound } - 1)
+        return segments[first...].prefix { $0.start < times.upperBound }.reduce(0) { sum, segment in
+            let whole = segment.spans.reduce(0) { $0 + $1.end - $1.start }
+            let part: Int64 = segment.spans.reduce(0) { sum, span in
+                let start = max(span.start, times.lowerBound, view.since(isOpen: span.isOpen))
+                return sum + max(start, min(span.end, times.upperBound)) - start
+            }
+            return sum + Int64(Double(segment.byteCount) * Double(part) / Double(max(1, whole)))
+        }
+    }
+
+    private static func merge(_ spans: [RecordedSpan], across gap: Int64) -> [RecordedSpan] {
+        spans.reduce(into: [RecordedSpan]()) { merged, span in
+            guard let last = merged.last, last.isBackup == span.isBackup,
+                span.times.lowerBound - last.times.upperBound <= gap
+            else { return merged.append(span) }
+            merged[merged.count - 1].times =
+                last.times.lowerBound..<max(last.times.upperBound, span.times.upperBound)
+        }.filter { $0.times.count >= shortestSpan }
     }
 
     private func first(from index: Int, for view: RewindView, where isWanted: (Segment) -> Bool) -> Segment? {

@@ -44,7 +44,7 @@ struct Sidecar {
     }
 
     /// Makes the sidecar of `segment` from its bytes. Without a `mark`, the segment counts as recorded while `channel`
-    /// was closed, and as ending at its last write.
+    /// was closed, and as ending by its last write.
     static func rebuild(of segment: String, status: stat, mark: RewindMark?, channel: String) -> Sidecar {
         var sidecar = Sidecar(channel: channel)
         var cutter = StreamCutter(lengthMicroseconds: nil)
@@ -55,9 +55,10 @@ struct Sidecar {
         while case let block = bytes(of: segment, at: offset, count: readByteCount), block.count >= size {
             block.withUnsafeBytes { block in
                 for position in stride(from: 0, through: block.count - size, by: size) {
-                    _ = cutter.cutsBefore(UnsafeRawBufferPointer(rebasing: block[position..<position + size]))
+                    let packet = UnsafeRawBufferPointer(rebasing: block[position..<position + size])
+                    _ = cutter.cutsBefore(packet)
                     let time = (cutter.playedMicroseconds ?? 0) / 1000
-                    if let entry = builder.take(at: offset, time: time, cutter: cutter) {
+                    if let entry = builder.take(packet, at: offset, time: time, cutter: cutter) {
                         sidecar.entries.append(entry)
                     }
                     offset += Int64(size)
@@ -67,8 +68,9 @@ struct Sidecar {
         if let entry = builder.end(at: offset) { sidecar.entries.append(entry) }
         let played = max(1, sidecar.entries.last?.end ?? 0)
         let end = mark?.end ?? status.modificationMilliseconds
-        let start = mark?.start ?? max(0, end - played)
-        let scale = Double(end - start) / Double(played)
+        let start = min(end, mark?.start ?? RewindMark.start(of: segment) ?? max(0, end - played))
+        // The bytes do not tell where the source has paused. A later time than the true one would open them to a new token.
+        let scale = min(1, Double(end - start) / Double(played))
         for (index, entry) in sidecar.entries.enumerated() {
             sidecar.entries[index].start = start + Int64(Double(entry.start) * scale)
             sidecar.entries[index].end = start + Int64(Double(entry.end) * scale)
@@ -85,13 +87,5 @@ struct Sidecar {
         return [UInt8](unsafeUninitializedCapacity: Int(count)) { buffer, readCount in
             readCount = max(0, pread(descriptor, buffer.baseAddress, Int(count), off_t(offset)))
         }
-    }
-}
-
-extension stat {
-    /// When the file was last written, in Unix milliseconds.
-    var modificationMilliseconds: Int64 {
-        min(max(0, Int64(st_mtim.tv_sec)), RewindView.latestTime / 1000 - 1) * 1000
-            + Int64(st_mtim.tv_nsec / 1_000_000)
     }
 }

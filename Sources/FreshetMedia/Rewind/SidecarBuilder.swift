@@ -11,14 +11,23 @@ struct SidecarBuilder {
     /// How much of the stream had played at the last keyframe that began an entry.
     private var keyframeMicroseconds: Int64?
     private var tables: [UInt8]?
+    private var parameterSets = ParameterSetWatch()
     private var isContinuous: Bool
     private var lastStart: Int64 = 0
 
     /// A builder whose first entry `continues` an earlier one, as far as is known.
     init(continues: Bool) { isContinuous = continues }
 
-    /// Takes the packet at `offset`, which `cutter` has just seen. Returns the entry that ends before it.
-    mutating func take(at offset: Int64, time: Int64, cutter: StreamCutter) -> SidecarEntry? {
+    /// Takes the `packet` at `offset`, which `cutter` has just seen. Returns the entry that ends before it.
+    mutating func take(_ packet: UnsafeRawBufferPointer, at offset: Int64, time: Int64, cutter: StreamCutter)
+        -> SidecarEntry?
+    {
+        defer {
+            if parameterSets.isReading, cutter.isInFrame {
+                let changes = parameterSets.take(packet)
+                current?.flags.formUnion(changes)
+            }
+        }
         let played = cutter.isAtKeyframe ? cutter.playedMicroseconds ?? 0 : nil
         if let entry = current, time - entry.start < Self.longestEntry,
             offset - entry.offset < SidecarEntry.byteLimit / 4, !isSpaced(played)
@@ -32,6 +41,7 @@ struct SidecarBuilder {
         if let played {
             keyframeMicroseconds = played
             flags.insert(.keyframe)
+            parameterSets.beginKeyframe(streamType: cutter.streamType)
             // The fourth byte of a packet has its continuity counter.
             let size = TSPacket.byteCount
             let next = cutter.tables.enumerated().map { $0 % size == 3 ? 0 : $1 }
@@ -52,6 +62,12 @@ struct SidecarBuilder {
     mutating func interrupt() {
         isContinuous = false
         keyframeMicroseconds = nil
+    }
+
+    /// The clock has been set, so the next entry may begin before the last.
+    mutating func restartTimes() {
+        lastStart = 0
+        isContinuous = false
     }
 
     private func isSpaced(_ played: Int64?) -> Bool {

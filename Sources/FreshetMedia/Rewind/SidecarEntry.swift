@@ -9,15 +9,19 @@ struct SidecarEntry: Equatable {
         static let keyframe = Flags(rawValue: 1)
         /// It does not continue the entry before it: the recorder or the source was away.
         static let discontinuity = Flags(rawValue: 2)
-        /// The PAT or the PMT has changed since the last keyframe.
+        /// The PAT, the PMT or the video's SPS has changed since the last keyframe.
         static let newTables = Flags(rawValue: 4)
         /// All of it has arrived while the channel needed no token.
         static let open = Flags(rawValue: 8)
+        /// All of it is of the channel's backup.
+        static let backup = Flags(rawValue: 16)
+        /// A parameter set of the video has changed since the last keyframe.
+        static let newParameterSets = Flags(rawValue: 32)
     }
 
     /// A line that claims more is damaged. The builder ends an entry at a quarter of this.
     static let byteLimit: Int64 = 16 << 20
-    private static let letters = Array("kdto".utf8)
+    private static let letters = Array("kdtobp".utf8)
 
     var start: Int64
     var end: Int64

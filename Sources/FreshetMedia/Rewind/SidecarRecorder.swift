@@ -2,12 +2,21 @@ import FreshetCore
 import FreshetThreads
 
 /// The part of a channel's recorder that finds the entries of sidecars, and their protection. It never waits.
+///
+/// The times of a segment are on one clock. After a step they go on as before, until the next segment begins.
 struct SidecarRecorder {
+    /// It looks for a step of the clock when the time has changed by so many milliseconds.
+    private static let checkInterval: Int64 = 500
+
     private let index: RewindIndex
     private let writesSidecars: Bool
     private let rule: FileRule
     private var builder = SidecarBuilder(continues: false)
-    private var time: Int64 = 0
+    private var wallTime: Int64 = 0
+    private var checkTime: Int64 = 0
+    /// The ``RecordingClock/offset`` now, and when the segment began.
+    private var clockOffset: Int64
+    private var segmentOffset: Int64
     /// When the present packet has reached the channel, and the earliest of its entry.
     private var arrival = Instant.zero
     private var earliestArrival = Instant.distantFuture
@@ -17,21 +26,36 @@ struct SidecarRecorder {
         self.index = index
         self.writesSidecars = writesSidecars
         self.rule = rule
+        clockOffset = RecordingClock.read().offset
+        segmentOffset = clockOffset
     }
 
-    func makeWriter() -> SidecarWriter { SidecarWriter(for: index, isWanted: writesSidecars, rule: rule) }
+    /// True when the segment is to end, since the clock has been set.
+    var hasClockStepped: Bool { clockOffset != segmentOffset }
+
+    /// The writer for the next segment.
+    mutating func beginSegment() -> SidecarWriter {
+        if exchange(&segmentOffset, with: clockOffset) != clockOffset { builder.restartTimes() }
+        return SidecarWriter(for: index, isWanted: writesSidecars, rule: rule)
+    }
 
     /// The next TS packets are those of `packet`.
     mutating func begin(_ packet: borrowing Packet, now: Instant) {
-        // A file is read far ahead, and counts as arriving when it is played.
-        let isLive = packet.info.flags.delivery == .realTime && packet.info.arrival != .zero
-        arrival = isLive ? packet.info.arrival : now
-        time = WallClock.milliseconds
+        arrival = packet.info.liveArrival(isReceived: index.isReceivedLive, now: now)
+        wallTime = WallClock.milliseconds
+        guard abs(wallTime - checkTime) >= Self.checkInterval else { return }
+        let clock = RecordingClock.read()
+        wallTime = clock.wall
+        checkTime = clock.wall
+        clockOffset = clock.offset
     }
 
-    /// Takes the TS packet at `offset` of `file`, which `cutter` has just seen.
-    mutating func take(at offset: Int64, of file: QueuedFile, cutter: StreamCutter) {
-        if let entry = builder.take(at: offset, time: time, cutter: cutter) { add(entry, to: file) }
+    /// Takes the TS `packet` at `offset` of `file`, which `cutter` has just seen.
+    mutating func take(
+        _ packet: UnsafeRawBufferPointer, at offset: Int64, of file: QueuedFile, cutter: StreamCutter
+    ) {
+        let time = wallTime - clockOffset + segmentOffset
+        if let entry = builder.take(packet, at: offset, time: time, cutter: cutter) { add(entry, to: file) }
         earliestArrival = min(earliestArrival, arrival)
     }
 
@@ -43,7 +67,9 @@ struct SidecarRecorder {
 
     private mutating func add(_ entry: SidecarEntry, to file: QueuedFile) {
         var entry = entry
-        if exchange(&earliestArrival, with: .distantFuture) >= index.openSince { entry.flags.insert(.open) }
+        let start = exchange(&earliestArrival, with: .distantFuture)
+        if start >= index.openSince { entry.flags.insert(.open) }
+        if start >= index.backupSince { entry.flags.insert(.backup) }
         file.target.sidecar?.add(entry)
     }
 }

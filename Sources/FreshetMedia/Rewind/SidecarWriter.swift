@@ -31,11 +31,13 @@ final class SidecarWriter: @unchecked Sendable {
             return written
         }
         guard let first = entries.first, let last = entries.last else { return }
+        let isFirst = mark == nil
         mark = RewindMark(
             start: mark?.start ?? first.start, end: last.end,
             isOpen: mark?.isOpen != false && entries.allSatisfy { $0.flags.contains(.open) },
             channel: index.channel)
         guard isWanted else { return }
+        if isFirst { mark?.write(to: segment.path, byteCount: 0) }
         do throws(StageError) {
             if file == nil {
                 file = try Sidecar(channel: index.channel).write(beside: segment.path, rule: rule)

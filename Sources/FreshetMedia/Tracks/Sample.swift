@@ -19,6 +19,8 @@ final class Sample {
     let packet: UnsafeMutablePointer<AVPacket>
     /// Stays with this object: a copy does not have it.
     var parsed = Parsed()
+    /// When a frame of a live output has reached the channel. A copy does not have it.
+    var arrival: Instant?
     private var isOwner = true
 
     /// Takes over `packet`.

@@ -38,6 +38,9 @@ struct TrackSet {
     /// True for live outputs, whose players wait for a silent track. Video then has audio's limit, and
     /// the limit of audio does not grow.
     var isLive = false
+    /// True where a delay does no harm. A change then waits the whole second for the other tracks to change too, since
+    /// the decoding times of video are ahead of its audio.
+    var awaitsAllChanges = false
     /// Streams that the container has added, and that the next change waits for.
     private var expected: Set<Int> = []
     /// True where ``update(added:removed:)`` tells of every change, so that only a removed stream is replaced.
@@ -111,7 +114,7 @@ struct TrackSet {
             let track = member.entry.track
             guard track.isPlayed, track.isKnown, !member.entry.isStopped else { return true }
             return beginnings[member.stream] != nil
-                || held.contains { $0.stream == member.stream && isAtChange($0) }
+                || !awaitsAllChanges && held.contains { $0.stream == member.stream && isAtChange($0) }
         }
     }
 

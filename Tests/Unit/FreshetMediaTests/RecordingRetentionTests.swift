@@ -21,6 +21,20 @@ import Testing
         return RecordedFile(path: path, byteCount: 10, duration: .zero)
     }
 
+    /// The clock so many `seconds` later, when it has also been set by `step` seconds.
+    private func clock(after seconds: Int64 = 0, step: Int64 = 0) -> RecordingClock {
+        var clock = RecordingClock(wall: Int64(now) * 1000, steady: 0)
+        clock.advance(wall: (Int64(now) + seconds + step) * 1000, steady: seconds * 1000)
+        return clock
+    }
+
+    private func retention(of earlier: [RecordedFile], clock: RecordingClock) -> RecordingRetention {
+        var limits = RetentionLimits()
+        limits.age = .seconds(100)
+        return RecordingRetention(
+            limits, segment: .seconds(1), folder: root + "/", earlier: earlier, clock: clock)
+    }
+
     private var left: [String] {
         ((try? FileManager.default.subpathsOfDirectory(atPath: root)) ?? []).sorted()
     }
@@ -34,12 +48,12 @@ import Testing
             try file("r/replaced.ts", age: 300), try file("r/2/b.ts", age: 50),
         ]
         var retention = RecordingRetention(
-            limits, segment: .seconds(1), folder: root + "/r/", earlier: listed)
+            limits, segment: .seconds(1), folder: root + "/r/", earlier: listed, clock: clock())
         try Data(count: 11).write(to: URL(fileURLWithPath: listed[1].path))
-        retention.apply(at: now)
+        retention.apply(clock: clock())
         #expect(retention.notices.dropLast() == ["\(listed[1].path) was changed, so it is not deleted"])
         #expect(left == ["r", "r/2", "r/2/b.ts", "r/replaced.ts", "r/unlisted.ts"])
-        retention.apply(at: now + 51)
+        retention.apply(clock: clock(after: 51))
         #expect(!left.contains("r/2"))
     }
 
@@ -50,9 +64,10 @@ import Testing
         var limits = RetentionLimits()
         limits.byteCount = limit
         var retention = RecordingRetention(
-            limits, segment: .seconds(1), folder: root + "/", earlier: [try file("1.ts", age: 3)])
-        for name in ["2.ts", "3.ts"] { retention.add(try file(name, age: 0)) }
-        retention.apply(at: now)
+            limits, segment: .seconds(1), folder: root + "/", earlier: [try file("1.ts", age: 3)],
+            clock: clock())
+        for name in ["2.ts", "3.ts"] { retention.add(try file(name, age: 0), clock: clock()) }
+        retention.apply(clock: clock())
         #expect(retention.notices.count == (expected.count == 1 ? 1 : 0))
         #expect(left == expected)
     }
@@ -74,10 +89,10 @@ import Testing
         }
         let earlier = try ["1.ts", "2.ts"].map { try file($0, age: 200_000) }
         var retention = RecordingRetention(
-            limits, segment: .seconds(max(1, segment)), folder: root + "/", earlier: earlier)
-        retention.add(try file("3.ts", age: 1000))
-        retention.add(try file("4.ts", age: 0))
-        retention.apply(at: now)
+            limits, segment: .seconds(max(1, segment)), folder: root + "/", earlier: earlier, clock: clock())
+        retention.add(try file("3.ts", age: 0), clock: clock())
+        retention.add(try file("4.ts", age: -1000), clock: clock(after: 1000))
+        retention.apply(clock: clock(after: 1000))
         #expect(left == ["1.ts", "2.ts", "4.ts"])
         #expect(retention.notices.count { $0.contains("does not delete the 2 files (20 bytes)") } == 1)
     }
@@ -88,8 +103,52 @@ import Testing
         limits.byteCount = 7000
         let earlier = try (100..<802).map { try file("\($0).ts", age: 200_000) }
         var retention = RecordingRetention(
-            limits, segment: .seconds(600), folder: root + "/", earlier: earlier)
-        retention.apply(at: now)
+            limits, segment: .seconds(600), folder: root + "/", earlier: earlier, clock: clock())
+        retention.apply(clock: clock())
         #expect(left.count == 700 && left.first == "102.ts")
+    }
+
+    @Test(arguments: [-500_000, -60, 60, 500_000])
+    func `a step of the clock deletes nothing, and postpones nothing`(step: Int64) throws {
+        var retention = retention(of: [try file("1.ts", age: 50)], clock: clock())
+        retention.add(try file("2.ts", age: 0), clock: clock())
+        for (seconds, expected) in [(10, ["1.ts", "2.ts"]), (60, ["2.ts"]), (110, [])] as [(Int64, [String])]
+        {
+            retention.apply(clock: clock(after: seconds, step: step))
+            #expect(left == expected)
+        }
+        #expect(retention.notices.count == 1 && retention.notices[0].hasPrefix("the clock was set"))
+    }
+
+    @Test func `the next process finds the files from before a step no older than they are`() throws {
+        let recorded = try file("1.ts", age: 0)
+        var first = retention(of: [], clock: clock())
+        first.add(recorded, clock: clock())
+        first.apply(clock: clock(after: 10, step: 7200))
+        let start = RecordingClock(wall: Int64(now + 7220) * 1000, steady: 0)
+        var second = retention(of: [recorded], clock: start)
+        second.apply(clock: start)
+        #expect(left == ["1.ts"])
+    }
+
+    @Test func `a file from the future expires with the next one`() throws {
+        let files = [
+            try file("1.ts", age: -500_000), try file("2.ts", age: 200), try file("3.ts", age: -500_000),
+        ]
+        var retention = retention(of: files, clock: clock())
+        retention.apply(clock: clock())
+        #expect(left == ["3.ts"])
+        retention.apply(clock: clock(after: 101))
+        #expect(left.isEmpty)
+    }
+
+    @Test func `a download keeps its files for an hour`() throws {
+        let files = try ["1.ts", "2.ts", "3.ts"].map { try file($0, age: 200) }
+        let lock = ReaderLock(path: files[1].path)
+        var retention = retention(of: files, clock: clock())
+        retention.apply(clock: clock())
+        #expect(left == ["2.ts", "3.ts"])
+        retention.apply(clock: clock(after: 3600))
+        withExtendedLifetime(lock) { #expect(left.isEmpty) }
     }
 }

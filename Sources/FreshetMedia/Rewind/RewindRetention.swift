@@ -1,0 +1,113 @@
+import FreshetCore
+import Glibc
+
+/// Runs a ``RecordingRetention`` for each ``RewindFolder`` of this user, also for those that no channel has any more. It
+/// waits for the disk, and is for one thread at a time.
+package final class RewindRetention: @unchecked Sendable {
+    // Safe to share: its owner lets one call end before the next begins.
+    /// What a call has found.
+    package struct Outcome: Sendable {
+        /// Some folder still has segments.
+        package var hasSegments = false
+        /// Segments were deleted early, because their disk is nearly full.
+        package var lacksSpace = false
+        /// The lines for the operator.
+        package var notices: [(folder: RewindFolder, text: String)] = []
+    }
+
+    private struct State {
+        /// As the channel has them, or else as the folder has saved them.
+        let limits: RetentionLimits
+        /// What the folder's file `keep` is to say.
+        let savedAge: Nanoseconds
+        var retention: RecordingRetention
+        var hasFailedToSave = false
+    }
+
+    private let prefix: String
+    private var states: [RewindFolder: State] = [:]
+    /// The steady time at which the last call has begun.
+    private var lastTime: Int64 = 0
+
+    /// Retention of the folders that lie one level below the paths that begin with `prefix`.
+    package init(prefix: String) { self.prefix = prefix }
+
+    /// Deletes the segments that are too old, and the oldest others while their disk is nearly full. The folders of this
+    /// service's channels have `limits`.
+    package func apply(_ limits: [RewindFolder: RetentionLimits]) -> Outcome {
+        var former = exchange(&states, with: [:])
+        var outcome = Outcome()
+        let time = RecordingClock.read().now
+        defer { lastTime = time }
+        for path in Glob.paths(matching: Glob.literal(prefix) + "*/*") {
+            let folder = RewindFolder(path: path)
+            let paths = folder.segmentPaths
+            if !paths.isEmpty { outcome.hasSegments = true }
+            let own = limits[folder]
+            guard let limits = own ?? folder.savedAge.map({ RetentionLimits(rewind: $0, text: "") }) else {
+                continue
+            }
+            var state = former.removeValue(forKey: folder)
+            if state?.limits != limits {
+                state = makeState(of: folder, limits, paths: paths, isOwn: own != nil)
+            }
+            guard var state = state.take() else { continue }
+            update(&state, of: folder, paths: paths, isOwn: own != nil)
+            states[folder] = state
+        }
+        while let folder = oldestOnFullDisk {
+            states[folder]?.retention.deleteOldest()
+            outcome.lacksSpace = true
+        }
+        for (folder, state) in states where !state.retention.notices.isEmpty {
+            outcome.notices += state.retention.notices.map { (folder, $0) }
+            states[folder]?.retention.notices = []
+        }
+        return outcome
+    }
+
+    /// A limit that looks like a slip is not saved over a longer one, which other services go on applying.
+    private func makeState(of folder: RewindFolder, _ limits: RetentionLimits, paths: [String], isOwn: Bool)
+        -> State
+    {
+        let segment = RewindFolder.segment(for: limits.age)
+        let savedAge = folder.savedAge ?? .zero
+        var applied = limits
+        applied.isAgeHarmless = savedAge <= limits.age
+        var retention = RecordingRetention(
+            applied, segment: segment, folder: folder.path + "/", earlier: completeFiles(at: paths))
+        if isOwn { retention.notices = limits.warnings(segment: segment) + retention.notices }
+        return State(
+            limits: limits, savedAge: applied.isAgeDoubtful(segment: segment) ? savedAge : limits.age,
+            retention: retention)
+    }
+
+    private func update(_ state: inout State, of folder: RewindFolder, paths: [String], isOwn: Bool) {
+        let known = state.retention.paths
+        state.retention.forget(known.subtracting(paths))
+        for file in completeFiles(at: paths.filter { !known.contains($0) }) {
+            state.retention.add(file, since: lastTime)
+        }
+        state.retention.apply()
+        guard isOwn else { return }
+        do { try folder.save(age: state.savedAge) } catch {
+            if !exchange(&state.hasFailedToSave, with: true) { state.retention.notices.append(error.message) }
+        }
+    }
+
+    /// The newest file may be empty and not yet locked.
+    private func completeFiles(at paths: [String]) -> [RecordedFile] {
+        paths.compactMap { path in
+            guard !WriterLock.isHeld(path: path), let size = stat.of(path)?.st_size,
+                size > 0 || path != paths.last
+            else { return nil }
+            return RecordedFile(path: path, byteCount: Int64(size), duration: .zero)
+        }
+    }
+
+    /// The folder that has the oldest segment, of those whose disk is nearly full.
+    private var oldestOnFullDisk: RewindFolder? {
+        let times = states.compactMapValues(\.retention.oldestTime).filter(\.key.isNearlyFull)
+        return times.min { $0.value < $1.value }?.key
+    }
+}
