@@ -124,6 +124,11 @@ package final class HTTPConnection {
     /// True when another request may follow the last response.
     package var isPersistent: Bool { exchange.isPersistent }
 
+    /// True while it sends a body that only the connection's end delimits, as for a client of HTTP/1.0.
+    package var isFramedByClose: Bool {
+        if case .stream(let stream) = phase { stream.framing == .close } else { false }
+    }
+
     /// True for an open WebSocket.
     package var isWebSocket: Bool { if case .webSocket = phase { true } else { false } }
 

@@ -59,7 +59,7 @@ package final class Service {
         ProcessUsage.raiseDescriptorLimit()
         let configuration = try ServiceConfiguration(path: path, read: read)
         resources = try ChannelResources(configuration)
-        directory = ChannelDirectory(configuration, wakeup: resources.wakeup)
+        directory = ChannelDirectory(configuration, wakeup: resources.wakeup, files: resources.files)
         channels = ChannelSet(resources, directory)
     }
 

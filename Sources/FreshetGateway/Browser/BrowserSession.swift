@@ -13,14 +13,16 @@ package struct Programme: Sendable {
     let isClosing: Bool
     let peers: PeerSettings
     let rewind: RewindOffer?
+    let limit: LiveLimit
 
     /// A programme called `title`, which may be empty.
     package init(
         title: String, hasEnded: Bool, isClosing: Bool = false, peers: PeerSettings = PeerSettings(),
-        rewind: RewindOffer? = nil
+        rewind: RewindOffer? = nil, limit: LiveLimit = .unlimited
     ) {
         (self.title, self.hasEnded, self.isClosing, self.peers) = (title, hasEnded, isClosing, peers)
         self.rewind = rewind
+        self.limit = limit
     }
 }
 
@@ -181,6 +183,7 @@ final class BrowserSession: WebSocketSession {
         statusDeadline = now + BrowserSession.statusInterval
         isClosing = programme.isClosing
         replays.update(programme.rewind)
+        reader.limit = programme.limit
         var next = BrowserStatus(programme, feed.board, at: now)
         var selection = PageSelection()
         selection.transcoding = isRefused ? nil : transcoding?.rawValue

@@ -23,28 +23,35 @@ struct BrowserStatus: Equatable {
         private static let growingMilliseconds: Int64 = 5000
 
         private let window: Int64
-        /// The start and the end of each span. The last one has no end while it grows, so the status stays the same.
-        /// They are `nil` until the recording has been read.
-        private let times: [Int64]?
+        /// `nil` until the recording has been read. The last one has no end while it grows, so the status stays the same.
+        private let spans: [RecordedSpan]?
+        private let isOnBackup: Bool
 
         /// That of `offer`; `nil` where the viewer can only watch live.
         init?(_ offer: RewindOffer?, isLive: Bool) {
             guard let offer, !offer.view.isEmpty else { return nil }
             let isLoaded = offer.index.isLoaded
-            let all = offer.index.spans(for: offer.view).flatMap { [$0.lowerBound, $0.upperBound] }
-            let isGrowing = isLive && WallClock.milliseconds - (all.last ?? 0) < Self.growingMilliseconds
+            var all = offer.index.spans(for: offer.view)
+            if isLive, let last = all.last?.times,
+                WallClock.milliseconds - last.upperBound < Self.growingMilliseconds
+            {
+                all[all.count - 1].times = last.lowerBound..<Int64.max
+            }
             window = offer.index.window
-            times = isLoaded ? all.dropLast(isGrowing ? 1 : 0) : nil
+            spans = isLoaded ? all : nil
+            isOnBackup = isLive && offer.index.backupSince <= MonotonicClock.now
         }
 
         func write(into writer: inout JSONWriter) {
             writer.member("rewind", window)
-            guard let times else { return }
+            if isOnBackup { writer.member("backup", true) }
+            guard let spans else { return }
             writer.array("spans") { writer in
-                for index in stride(from: 0, to: times.count, by: 2) {
+                for span in spans {
                     writer.object { writer in
-                        writer.member("from", times[index])
-                        if index + 1 < times.count { writer.member("to", times[index + 1]) }
+                        writer.member("from", span.times.lowerBound)
+                        if span.times.upperBound < .max { writer.member("to", span.times.upperBound) }
+                        if span.isBackup { writer.member("backup", true) }
                     }
                 }
             }

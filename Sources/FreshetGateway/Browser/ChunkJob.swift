@@ -42,8 +42,9 @@ final class ChunkJob: RemuxJob, @unchecked Sendable {
     }
 
     /// The next message for `cursor`; `nil` when there is none now.
-    func next(_ cursor: inout ChunkRing.Cursor, now: Instant) -> WebSocketMessage? {
-        isWithdrawn.load(ordering: .relaxed) ? nil : chunks.withLock { $0.next(&cursor, now: now) }
+    func next(_ cursor: inout ChunkRing.Cursor, since earliest: Instant, now: Instant) -> WebSocketMessage? {
+        isWithdrawn.load(ordering: .relaxed)
+            ? nil : chunks.withLock { $0.next(&cursor, since: earliest, now: now) }
     }
 
     /// Stops it, and gives its readers none of the chunks that they lack.
@@ -62,7 +63,11 @@ final class ChunkJob: RemuxJob, @unchecked Sendable {
             // Random, so that a client's run is not taken for one of a restarted gateway.
             let run = UInt32(truncatingIfNeeded: SystemRandom.next())
             chunks.withLock { $0.begin(run: run, header) }
-        case .chunk(let chunk): chunks.withLock { $0.append(chunk, now: MonotonicClock.now, key: signer.key) }
+        case .chunk(let chunk):
+            let arrival = self.output?.arrival
+            chunks.withLock {
+                $0.append(chunk, now: MonotonicClock.now, mediaArrival: arrival, key: signer.key)
+            }
         }
         signal.raise()
     }

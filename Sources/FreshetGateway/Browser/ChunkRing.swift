@@ -46,6 +46,8 @@ struct ChunkRing {
         let message: WebSocketMessage
         let isKeyframe: Bool
         let arrival: Instant
+        /// When its media has reached the channel, which may be long before the chunk was made.
+        let mediaArrival: Instant
         /// The bytes of the run's chunks before it.
         let position: Int
         /// Its time in the run, and in the source; in microseconds.
@@ -87,13 +89,15 @@ struct ChunkRing {
     }
 
     /// Adds `chunk`, which has arrived at `now`. It is signed if there is a `key`.
-    mutating func append(_ chunk: MediaChunk, now: Instant, key: KeyPair? = nil) {
+    mutating func append(_ chunk: MediaChunk, now: Instant, mediaArrival: Instant? = nil, key: KeyPair? = nil)
+    {
         let number = firstNumber + entries.count
         let time = clock.time(of: chunk.microseconds, arrivingAt: now)
         let message = BrowserMessage.chunk(chunk, run: run, number: number, time: time, key: key)
         entries.append(
             Entry(
-                message: message, isKeyframe: chunk.isKeyframe, arrival: now, position: byteCount,
+                message: message, isKeyframe: chunk.isKeyframe, arrival: now,
+                mediaArrival: mediaArrival ?? now, position: byteCount,
                 times: (chunk.microseconds, chunk.sourceMicroseconds), hasVideo: !chunk.video.isEmpty))
         rate.noteChunk(at: chunk.microseconds, after: byteCount, isKeyframe: chunk.isKeyframe)
         byteCount += message.bytes.count
@@ -113,8 +117,8 @@ struct ChunkRing {
         if newestKeyframe ?? 0 < firstNumber { newestKeyframe = nil }
     }
 
-    /// The next message for `cursor`; `nil` when there is none now.
-    func next(_ cursor: inout Cursor, now: Instant) -> WebSocketMessage? {
+    /// The next message for `cursor`; `nil` when there is none now. It has no media that has come before `earliest`.
+    func next(_ cursor: inout Cursor, since earliest: Instant = .zero, now: Instant) -> WebSocketMessage? {
         if beginning.isEmpty { return nil }
         if cursor.run != run {
             (cursor.run, cursor.beginningCount, cursor.number, cursor.isParked) = (run, 0, nil, false)
@@ -126,6 +130,12 @@ struct ChunkRing {
         var moved = cursor
         guard !cursor.isParked, let grant = cursor.grant, let number = number(for: &moved, now: now) else {
             return nil
+        }
+        guard entries[number - firstNumber].mediaArrival >= earliest else {
+            // The client's place is kept while its limit is not known.
+            if earliest == .distantFuture { return nil }
+            cursor.number = nil
+            return number == newestKeyframe ? nil : next(&cursor, since: earliest, now: now)
         }
         let arrival = entries[number - firstNumber].arrival
         if let limit = grant.ageLimit, now - arrival > limit {

@@ -29,6 +29,11 @@ final class FeedReader {
     private static let changeTimeout = Nanoseconds.seconds(12)
 
     var cursor = ChunkRing.Cursor()
+    /// How far back the browser may reach.
+    var limit = LiveLimit.unlimited {
+        didSet { if limit != oldValue { start = StartLimit(limit) } }
+    }
+    private var start = StartLimit(.unlimited)
     private let feed: BrowserFeed
     private var current: Use? {
         didSet {
@@ -71,7 +76,8 @@ final class FeedReader {
     func next(_ grant: FeedGrant?, now: Instant) -> WebSocketMessage? {
         cursor.grant = grant
         guard let job = current?.job else { return nil }
-        guard let coming else { return job.next(&cursor, now: now) }
+        let earliest = start.time(on: feed.board) ?? .distantFuture
+        guard let coming else { return job.next(&cursor, since: earliest, now: now) }
         // A page that gets no chunks from here has no keyframe to wait for.
         let position = job.withRing { $0.position(of: grant == nil ? ChunkRing.Cursor() : cursor) }
         let (continuation, hasChunks) = coming.job.withRing {
@@ -79,12 +85,12 @@ final class FeedReader {
         }
         guard continuation != nil || now - coming.start > FeedReader.changeTimeout else {
             let isHeld = position?.keyframeArrival.map { now - $0 < FeedReader.keyframeTimeout } ?? false
-            return isHeld && hasChunks ? nil : job.next(&cursor, now: now)
+            return isHeld && hasChunks ? nil : job.next(&cursor, since: earliest, now: now)
         }
         (current, self.coming, cursor) = (coming, nil, continuation?.cursor ?? ChunkRing.Cursor())
         feed.board.switchCount.add(1, ordering: .relaxed)
         guard let shift = continuation?.shiftMicroseconds else {
-            return coming.job.next(&cursor, now: now)
+            return coming.job.next(&cursor, since: earliest, now: now)
         }
         return BrowserMessage.change(to: coming.rendition, shiftMicroseconds: shift)
     }

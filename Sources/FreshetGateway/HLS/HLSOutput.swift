@@ -17,6 +17,9 @@ final class HLSOutput: Sendable {
     /// all segments loaded, and fails if there is none.
     private static let reloadTimeout = Nanoseconds.seconds(3)
 
+    /// How far back the playlist of a running stream reaches for a viewer who can only watch live.
+    private static let liveWindow = Nanoseconds.seconds(15)
+
     private struct State {
         let board: StreamBoard
         /// The last segmenter. It stays after its end, until players are gone.
@@ -32,6 +35,7 @@ final class HLSOutput: Sendable {
         let rendition: Rendition
         let client: SocketAddress
         let query: String
+        var limit = LiveLimit.unlimited
         /// How long it waits for the stream's first packet.
         let startTimeout: Nanoseconds
         let start = MonotonicClock.now
@@ -50,7 +54,7 @@ final class HLSOutput: Sendable {
     /// The response to `request` for `file`: a playlist or a segment.
     func answer(_ file: String, _ request: Request) -> HTTPAnswer {
         guard file == HLSOutput.playlistName || file == MasterPlaylist.name else {
-            return segment(file, of: request.rendition)
+            return segment(file, for: request)
         }
         let refusal = state.withLock { state in
             state.players.contains(request.client, now: request.start)
@@ -66,11 +70,16 @@ final class HLSOutput: Sendable {
         return attempt(true) ?? .later { attempt(false) }
     }
 
-    private func segment(_ name: String, of rendition: Rendition) -> HTTPAnswer {
+    private func segment(_ name: String, for request: Request) -> HTTPAnswer {
         advance()
         let number = HLSPlaylist.number(ofSegment: name)
-        let shared = state.withLock { $0.shared }
-        guard let bytes = shared.playlists.withLock({ number.flatMap($0[rendition].segment) })?.bytes else {
+        let (shared, board) = state.withLock { ($0.shared, $0.board) }
+        // A player fetches a segment some time after its playlist has listed it.
+        let earliest = request.limit.earliest(
+            at: request.start, window: .milliseconds(Int64(HLSPlaylist.longestMilliseconds)))
+        let start = board.earliestStart(since: earliest) ?? earliest
+        let playlist = shared.playlists.withLock { $0 }.since(start)[request.rendition]
+        guard let bytes = number.flatMap(playlist.segment)?.bytes else {
             return .sentence(404, "this segment is not kept; load index.m3u8 again")
         }
         state.withLock { state in
@@ -129,7 +138,8 @@ final class HLSOutput: Sendable {
             state.segmenter = LiveHLS(of: source.ring, on: board, into: state.shared)
         }
         state.segmenter?.noteUse()
-        let playlists = state.shared.playlists.withLock { $0 }
+        let start = earliestStart(for: request, &state)
+        let playlists = state.shared.playlists.withLock { $0 }.since(start)
         let playlist = playlists[request.rendition]
         let deadline =
             MonotonicClock.now
@@ -149,6 +159,14 @@ final class HLSOutput: Sendable {
         if waited < HLSOutput.playlistTimeout { return nil }
         return .sentence(
             503, "HLS needs a keyframe and the six seconds after it, which have not come; try again")
+    }
+
+    /// A player that is under way gets the end of a stream that has stopped, even if it can only watch live.
+    private func earliestStart(for request: Request, _ state: inout State) -> Instant {
+        let now = MonotonicClock.now
+        let isWatching = state.board.isLive(at: now) || state.players.contains(request.client, now: now)
+        let earliest = request.limit.earliest(at: now, window: isWatching ? HLSOutput.liveWindow : .zero)
+        return state.board.earliestStart(since: earliest) ?? earliest
     }
 
     /// The master playlist; `nil` while it waits for a rendition's media playlist. That of a rendition lists only itself.

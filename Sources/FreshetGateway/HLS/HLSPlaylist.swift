@@ -20,6 +20,8 @@ struct HLSPlaylist {
         var discontinuityNumber: Int
         var isDiscontinuous: Bool
         var unixMilliseconds: Int
+        /// When its first frame has reached the channel.
+        var arrival = Instant.zero
     }
 
     private struct Entry {
@@ -64,7 +66,7 @@ struct HLSPlaylist {
         let first = max(nextNumber, unixMilliseconds / 1000)
         var label = Label(
             number: first, discontinuityNumber: first + 1, isDiscontinuous: true,
-            unixMilliseconds: unixMilliseconds)
+            unixMilliseconds: unixMilliseconds, arrival: segment.arrival ?? .zero)
         if let last = listed.last, !hasEnded {
             let end = last.label.unixMilliseconds + last.segment.milliseconds
             label.number = nextNumber
@@ -102,6 +104,16 @@ struct HLSPlaylist {
     mutating func removeAll(now: Instant) {
         while !listed.isEmpty { removeFirst(now: now) }
         hasEnded = false
+    }
+
+    /// Forgets the segments that have begun before `time`. If a listed one has, the playlist begins at a keyframe.
+    mutating func removeSegments(before time: Instant) {
+        removed.removeAll { $0.entry.label.arrival < time }
+        guard listed.first?.label.arrival ?? time < time else { return }
+        let allowed = listed.drop { $0.label.arrival < time }
+        let playable = allowed.drop { !$0.segment.startsWithKeyframe }
+        listed = Array(playable.isEmpty ? allowed : playable)
+        milliseconds = listed.reduce(0) { $0 + $1.segment.milliseconds }
     }
 
     /// Frees the segments whose time is over.

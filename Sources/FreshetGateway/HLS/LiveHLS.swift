@@ -32,8 +32,6 @@ final class LiveHLS: RemuxJob, @unchecked Sendable {
     private let board: StreamBoard
     private let shared: Shared
     private let variants = Mutex<[Rendition: Variant]>([:])
-    /// Only the thread that runs the job uses it.
-    private weak var output: LiveOutput?
 
     /// Starts to cut the stream of `board`, which is in `source`, into the `shared` playlists.
     init(of source: BroadcastRing, on board: StreamBoard, into shared: Shared) {
@@ -48,11 +46,9 @@ final class LiveHLS: RemuxJob, @unchecked Sendable {
     override var hasEnded: Bool { super.hasEnded && variants.withLock { $0.values.allSatisfy(\.hasEnded) } }
 
     override func makeOutput(of frames: FrameRing) throws(StageError) -> LiveOutput {
-        let made = try LiveOutput.hls(of: frames, variants: currentVariants, deliver: append) { [board] in
+        try LiveOutput.hls(of: frames, variants: currentVariants, deliver: append) { [board] in
             board.notices.post("HLS: \($0)")
         }
-        output = made
-        return made
     }
 
     override func noteUse() {
@@ -68,6 +64,10 @@ final class LiveHLS: RemuxJob, @unchecked Sendable {
 
     private func append(_ segment: HLSSegment) {
         let end = Int((WallTime.now.nanoseconds - (output?.backlog.count ?? 0)) / 1_000_000)
+        var segment = segment
+        // The segmenter holds up to two segments.
+        let held = Nanoseconds.milliseconds(Int64(2 * HLSSegment.targetMilliseconds))
+        segment.arrival = segment.arrival ?? output.map { $0.arrival - held }
         shared.playlists.withLock {
             $0.append(segment, now: MonotonicClock.now, unixMilliseconds: end - segment.milliseconds)
         }

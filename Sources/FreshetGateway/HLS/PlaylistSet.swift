@@ -27,6 +27,13 @@ struct PlaylistSet {
         playlists[rendition, default: HLSPlaylist()].append(segment, label, now: now)
     }
 
+    /// The playlists for a viewer who may have only what has reached the channel from `time` on.
+    func since(_ time: Instant) -> PlaylistSet {
+        var limited = self
+        if time > .zero { limited.updateEach { $0.removeSegments(before: time) } }
+        return limited
+    }
+
     /// Applies `change` to each playlist.
     mutating func updateEach(_ change: (inout HLSPlaylist) -> Void) {
         for rendition in Array(playlists.keys) { change(&playlists[rendition, default: HLSPlaylist()]) }

@@ -11,6 +11,7 @@ final class AudienceMember {
         var gateway: String?
         var key: [UInt8]?
         var stun: String
+        var tokens: SiteTokens?
     }
 
     private static let paddingByteLimit = 1 << 20
@@ -202,11 +203,13 @@ final class AudienceMember {
         do { key = next.isOn && nextSite.allowsPeers ? try audience.signer.start() : nil } catch {
             audience.board.notices.post("pages cannot forward: \(error.message)", mayRepeat: true)
         }
-        let new = Terms(gateway: nextSite.gateway, key: key, stun: next.stun)
+        let new = Terms(
+            gateway: nextSite.gateway, key: key, stun: next.stun,
+            tokens: nextSite.gateway == nil ? nil : next.siteTokens)
         if new == terms, nextSite.id == site.id { return }
         terms = new
         outbox.append(
-            BrowserMessage.site(gateway: new.gateway, tokens: next.siteTokens, key: key, stun: new.stun))
+            BrowserMessage.site(gateway: new.gateway, tokens: new.tokens, key: key, stun: new.stun))
         // The page loses its links, and gets new ones.
         leaveSite(at: now)
     }

@@ -123,10 +123,10 @@ package struct PeerSettings: Equatable, Sendable {
 }
 
 /// What admits a page at the gateway of its site.
-package struct SiteTokens: Sendable {
+package struct SiteTokens: Equatable, Sendable {
     /// Every release accepts this one, for watching live.
     package let live: String
-    /// This one also has the earliest time of the viewer's own token.
+    /// This one also has the viewer's earliest time.
     package let rewind: String?
 
     /// The tokens of one page.

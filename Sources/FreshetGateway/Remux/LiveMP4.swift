@@ -42,7 +42,8 @@ final class LiveMP4: RemuxJob, @unchecked Sendable {
             case .header(let header):
                 ring.setHead(header)
             case .fragment(let fragment, let isStart):
-                ring.mark(isStart: isStart, needsHead: true, at: MonotonicClock.now)
+                ring.mark(
+                    isStart: isStart, needsHead: true, at: MonotonicClock.now, arrival: output?.endPiece())
                 fragment.withUnsafeBytes { ring.append($0) }
                 signal.raise()
             }

@@ -15,6 +15,8 @@ class RemuxJob: @unchecked Sendable {
     let readerCount = Atomic<Int>(0)
     /// The ring of its stream.
     let source: BroadcastRing
+    /// What it runs. Only the thread that does so uses it.
+    weak var output: LiveOutput?
     private let idleTimeout: Nanoseconds
     private let start = MonotonicClock.now
     private let isStopped = Atomic<Bool>(false)

@@ -1,9 +1,11 @@
-internal import FreshetCore
+package import FreshetCore
 internal import FreshetMedia
 package import FreshetNet
 internal import Synchronization
 
 /// The response to `clip.mp4?from=&to=`: a span of a channel's recording as one MP4 file.
+///
+/// It keeps what its client was offered at the start, until the channel goes.
 package final class ClipDownload: HTTPStream {
     /// The name of its path.
     package static let file = "clip.mp4"
@@ -13,26 +15,28 @@ package final class ClipDownload: HTTPStream {
     private let job: RewindJob<ClipRemuxer.Output>
     private let slot: RewindOffer.Slot
     private let board: StreamBoard
-    private let offer: () -> RewindOffer?
+    private let isServed: () -> Bool
     private var bytes: ArraySlice<UInt8> = []
     /// True after a failure. The client must not take what it has for the whole clip.
     package private(set) var isAborted = false
 
     private init(
         _ span: Range<Int64>, of first: RewindOffer, for client: SocketAddress, on board: StreamBoard,
-        offer: @escaping () -> RewindOffer?
+        isServed: @escaping () -> Bool
     ) throws(RewindOffer.Refusal) {
         try first.check(span, subject: "in that time")
         slot = try first.takeSlot(in: first.workers.clips, at: client, time: span.lowerBound, on: board)
         let remuxer = ClipRemuxer(of: first.index, span: span, view: first.view)
-        job = RewindJob(on: first.workers, view: first.view, step: remuxer.advance)
+        job = RewindJob(on: first.workers, view: first.view) { _ in remuxer.advance() }
         self.board = board
-        self.offer = offer
+        self.isServed = isServed
     }
 
-    /// The response to `request` for the channel `name`. `offer` gives what the client may have at each moment.
+    /// The response to `request` for the channel `name`. `offer` gives what the client may have, and `isServed` whether the
+    /// channel still has its HTTP output.
     package static func answer(
-        _ request: HTTPRequest, of name: String, on board: StreamBoard, offer: @escaping () -> RewindOffer?
+        _ request: HTTPRequest, of name: String, on board: StreamBoard, offer: @escaping () -> RewindOffer?,
+        isServed: @escaping () -> Bool
     ) -> HTTPAnswer {
         let span: Range<Int64>
         do { span = try self.span(in: request.query) } catch { return .sentence(400, error.message) }
@@ -45,7 +49,8 @@ package final class ClipDownload: HTTPStream {
             }
             let isOverdue = MonotonicClock.now >= deadline
             if download == nil, current.index.isLoaded || isOverdue {
-                download = try ClipDownload(span, of: current, for: request.client, on: board, offer: offer)
+                download = try ClipDownload(
+                    span, of: current, for: request.client, on: board, isServed: isServed)
             }
             if let download, try download.begin(current) {
                 return HTTPAnswer.stream(type: "video/mp4", download)
@@ -64,7 +69,8 @@ package final class ClipDownload: HTTPStream {
         return poll() ?? .later(poll)
     }
 
-    private static func span(in query: [String: String]) throws(StageError) -> Range<Int64> {
+    /// The times that `from` and `to` of a `query` name.
+    package static func span(in query: [String: String]) throws(StageError) -> Range<Int64> {
         guard let start = query["from"] else {
             throw .usage("a clip needs its start, as in clip.mp4?from=2030-05-17T14:30:00Z")
         }
@@ -100,8 +106,7 @@ package final class ClipDownload: HTTPStream {
     /// Puts the next bytes in `buffer`.
     package func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
         if bytes.isEmpty {
-            job.setView(offer()?.view ?? RewindView(openSince: nil, closedSince: nil))
-            switch job.pop() {
+            switch isServed() ? job.pop() : .failure("its channel is no longer served") {
             case nil: return .later
             case .bytes(let next): bytes = next[...]
             case .failure(let reason):

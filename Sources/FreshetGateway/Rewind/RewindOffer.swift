@@ -45,10 +45,17 @@ package struct RewindOffer: Sendable {
     }
 
     /// The recorded spans within the window, oldest first.
-    package var spans: [Range<Int64>] {
+    package var spans: [RecordedSpan] {
         let earliest = WallClock.milliseconds - index.window
-        return index.spans(for: view).map { $0.clamped(to: earliest..<Int64.max) }
+        return index.spans(for: view).map { span in
+            var span = span
+            span.times = span.times.clamped(to: earliest..<Int64.max)
+            return span
+        }
     }
+
+    /// About how many bytes the recording has of `times`.
+    package func byteCount(of times: Range<Int64>) -> Int64 { index.byteCount(of: times, for: view) }
 
     /// Throws unless something of `span` is recorded. `subject` names the span in the sentence.
     func check(_ span: Range<Int64>, subject: String) throws(Refusal) {
@@ -58,13 +65,12 @@ package struct RewindOffer: Sendable {
         guard index.isLoaded else {
             throw Refusal(status: 503, reason: "the recording is still being read; try again")
         }
-        if !spans.contains(where: span.overlaps) { throw nothing(subject) }
+        if !spans.contains(where: { $0.times.overlaps(span) }) { throw nothing(subject) }
     }
 
     /// The refusal that says what there is instead of `subject`.
     func nothing(_ subject: String) -> Refusal {
-        let spans = spans
-        let texts = spans.map {
+        let texts = spans.map(\.times).map {
             "\(WallTime(milliseconds: $0.lowerBound).text) to \(WallTime(milliseconds: $0.upperBound).text)"
         }
         let named = texts.count > Self.namedSpanLimit ? [texts[0], "…"] + texts.suffix(2) : texts

@@ -88,10 +88,10 @@ package final class StreamRoutes: Sendable {
     }
 
     /// The response to a GET or HEAD of `file` of `rendition`, which ``has(_:)`` accepts. Playlists append
-    /// `segmentQuery`, which is percent-encoded and has no "?", to each URI.
+    /// `segmentQuery`, which is percent-encoded and has no "?", to each URI. The client gets no media from before `limit`.
     package func answer(
         _ file: String, of rendition: Rendition = .source, from client: SocketAddress,
-        segmentQuery: String = ""
+        segmentQuery: String = "", reaching limit: LiveLimit = .unlimited
     ) -> HTTPAnswer {
         if let refusal = board.refusal.withLock({ $0 }), rendition != .source {
             return .sentence(503, refusal)
@@ -99,11 +99,14 @@ package final class StreamRoutes: Sendable {
         let start = MonotonicClock.now
         let attempt = { [self] () -> HTTPAnswer? in
             if let routes = routes(of: rendition) {
-                guard StreamRoutes.isHLS(file) else { return routes.answerOwn(file, from: client) }
+                guard StreamRoutes.isHLS(file) else {
+                    return routes.answerOwn(file, from: client, reaching: limit)
+                }
                 return hls.answer(
                     file,
                     .init(
-                        rendition: rendition, client: client, query: segmentQuery, startTimeout: startTimeout)
+                        rendition: rendition, client: client, query: segmentQuery, limit: limit,
+                        startTimeout: startTimeout)
                 )
             }
             // A channel that starts on demand has made no stage yet.
@@ -114,7 +117,9 @@ package final class StreamRoutes: Sendable {
         return attempt() ?? .later(attempt)
     }
 
-    private func answerOwn(_ file: String, from client: SocketAddress) -> HTTPAnswer {
+    private func answerOwn(_ file: String, from client: SocketAddress, reaching limit: LiveLimit)
+        -> HTTPAnswer
+    {
         if file == "stream.mp4", !servesMP4 {
             return .sentence(404, "MP4 is disabled (mp4=off); use stream.ts")
         }
@@ -130,9 +135,10 @@ package final class StreamRoutes: Sendable {
                 return .sentence(404, "\(file) is unavailable: the stream is not MPEG-TS")
             }
             if let refusal = refuseIfFull(client) { return refusal }
-            if file == "stream.mp4" { return movie(of: ring, for: client) }
+            if file == "stream.mp4" { return movie(of: ring, for: client, reaching: limit) }
             let type = kind == .bytes ? "application/octet-stream" : "video/mp2t"
-            return .stream(type: type, StreamClient(.ts, of: ring, at: client, board, limits))
+            return .stream(
+                type: type, StreamClient(.ts, of: ring, at: client, reaching: limit, board, limits))
         }
         return attempt() ?? .later(attempt)
     }
@@ -181,11 +187,13 @@ package final class StreamRoutes: Sendable {
     }
 
     /// An SRT reader at `address`. It counts from now on, also if the stream has not begun.
-    package func client(at address: SocketAddress) -> StreamClient {
-        StreamClient(.srt, of: nil, at: address, board, limits)
+    package func client(at address: SocketAddress, reaching limit: LiveLimit) -> StreamClient {
+        StreamClient(.srt, of: nil, at: address, reaching: limit, board, limits)
     }
 
-    private func movie(of ring: BroadcastRing, for client: SocketAddress) -> HTTPAnswer {
+    private func movie(of ring: BroadcastRing, for client: SocketAddress, reaching limit: LiveLimit)
+        -> HTTPAnswer
+    {
         let movie = remuxers.withLock { remuxers in
             if let movie = remuxers.movie, movie.recentError != nil { return movie }
             if let movie = remuxers.movie, !movie.hasEnded, movie.source === ring { return movie }
@@ -200,7 +208,8 @@ package final class StreamRoutes: Sendable {
             return .retryLater("cannot remux the stream to MP4: \(error.message)")
         }
         return .stream(
-            type: "video/mp4", StreamClient(.mp4, of: movie.ring, movie: movie, at: client, board, limits))
+            type: "video/mp4",
+            StreamClient(.mp4, of: movie.ring, movie: movie, at: client, reaching: limit, board, limits))
     }
 
     /// Why the last remuxing to each format failed.

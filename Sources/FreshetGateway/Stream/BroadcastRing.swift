@@ -26,6 +26,11 @@ package final class BroadcastRing: @unchecked Sendable {
         fileprivate var wantsHistory = false
         /// It enters at the oldest start since this time, if there is one.
         var earliestStart = Instant.distantFuture
+        /// It enters at no start whose media has reached the channel before this time.
+        var earliestArrival = Instant.zero
+        /// For a reader of the history: where that ends, and when the last bytes that were read have come.
+        fileprivate var historyEnd: Int64 = 0
+        fileprivate(set) var arrival = Instant.zero
 
         /// A reader that cannot begin between keyframes, such as a remuxer.
         package static var atKeyframe: Cursor { Cursor(needsStart: true) }
@@ -59,6 +64,8 @@ package final class BroadcastRing: @unchecked Sendable {
         /// A reader who starts here must have the head first.
         var needsHead: Bool
         var time: Instant
+        /// When its media has reached the channel. In the ring of a remuxer, that is before `time`.
+        var arrival: Instant
     }
 
     /// Where readers may be taken away from and put back.
@@ -68,6 +75,9 @@ package final class BroadcastRing: @unchecked Sendable {
         /// Where ``mark(isStart:needsHead:)`` was called; a stream can then only be entered at a start.
         case marks
     }
+
+    /// How long new readers wait for a keyframe that they may have. Some streams have none that can be found.
+    static let keyframeTimeout = Nanoseconds.seconds(12)
 
     private let condition = Condition()
     private var store: BlockStore
@@ -79,6 +89,7 @@ package final class BroadcastRing: @unchecked Sendable {
     private var pins: [Pin] = []
     private let joints: Joints
     private var marks = FixedRing<Mark>(capacity: 1024)
+    private var frames = FrameArrivals()
     private var head: [UInt8] = []
     private var isClosed = false
     /// No reader enters while it is sealed. Afterwards one enters only at a start, until `keyframeDeadline`.
@@ -109,12 +120,20 @@ package final class BroadcastRing: @unchecked Sendable {
     }
 
     /// Says what begins `back` bytes before the next that is appended. When there are too many marks the oldest goes.
-    func mark(back: Int = 0, isStart: Bool, needsHead: Bool, at time: Instant = .zero) {
+    func mark(
+        back: Int = 0, isStart: Bool, needsHead: Bool, at time: Instant = .zero, arrival: Instant? = nil
+    ) {
         condition.lock()
         if marks.isFull { _ = marks.popFirst() }
-        marks.append(Mark(position: end - Int64(back), isStart: isStart, needsHead: needsHead, time: time))
+        marks.append(
+            Mark(
+                position: end - Int64(back), isStart: isStart, needsHead: needsHead, time: time,
+                arrival: arrival ?? time))
         condition.unlock()
     }
+
+    /// A frame begins at `time`, in the next bytes that are appended.
+    func noteFrame(at time: Instant) { condition.withLock { frames.note(at: time) } }
 
     /// Adds `bytes`; of more than fit, the last.
     func append(_ bytes: UnsafeRawBufferPointer) {
@@ -231,6 +250,14 @@ package final class BroadcastRing: @unchecked Sendable {
     /// The bytes that were ever appended.
     var byteCount: Int { condition.withLock { Int(end) } }
 
+    /// See ``FrameArrivals/earliestStart(since:keyframe:now:)``.
+    func earliestStart(since earliest: Instant, now: Instant) -> Instant? {
+        condition.withLock {
+            let offset = (0..<marks.count).last { marks[$0].isStart && marks[$0].time <= earliest }
+            return frames.earliestStart(since: earliest, keyframe: offset.map { marks[$0].time }, now: now)
+        }
+    }
+
     /// Puts the next bytes for `cursor` in `buffer`; waits up to `duration` for some.
     package func read(
         _ cursor: inout Cursor, into buffer: UnsafeMutableRawBufferPointer,
@@ -290,6 +317,7 @@ package final class BroadcastRing: @unchecked Sendable {
         }
         if cursor.position < start, !resume(&cursor) { return isClosed ? .ended : .nothing }
         var count = min(buffer.count, Int(end - cursor.position))
+        if cursor.wantsHistory { count = min(count, noteArrival(&cursor)) }
         switch joints {
         case .every(let size): count -= count % size
         case .marks: count = min(count, Int(nextMark(after: cursor.position) - cursor.position))
@@ -300,14 +328,31 @@ package final class BroadcastRing: @unchecked Sendable {
         return .bytes(count)
     }
 
+    /// Tells `cursor` when its next bytes have come, and returns for how many that holds. In the history, the bytes of a
+    /// GOP count as coming with its keyframe.
+    private func noteArrival(_ cursor: inout Cursor) -> Int {
+        guard cursor.position < cursor.historyEnd else {
+            cursor.arrival = frames.latest
+            return .max
+        }
+        let next = firstMark(atOrAfter: cursor.position + 1)
+        if next > 0 { cursor.arrival = marks[next - 1].time }
+        return Int(min(nextMark(after: cursor.position), cursor.historyEnd) - cursor.position)
+    }
+
     /// Puts a new reader at the newest start or, where the stream can be entered anywhere, at its end.
     private func enter(_ cursor: inout Cursor) -> Bool {
         if isSealed { return false }
-        let past = cursor.wantsHistory ? historyStart { _ in true } : oldestStart(since: cursor.earliestStart)
+        cursor.historyEnd = end
+        let past = cursor.wantsHistory ? historyStart { _ in true } : oldestStart(for: cursor)
         if let mark = past ?? newestStart() {
-            cursor.position = mark.position
-            cursor.headOffset = mark.needsHead ? 0 : nil
-            return true
+            if mark.arrival >= cursor.earliestArrival {
+                cursor.position = mark.position
+                cursor.headOffset = mark.needsHead ? 0 : nil
+                return true
+            }
+            let waited = frames.latest - max(frames.runningSince, cursor.earliestArrival)
+            guard waited >= Self.keyframeTimeout else { return false }
         }
         guard case .every = joints, end > 0, !cursor.needsStart || marks.isEmpty,
             MonotonicClock.now >= keyframeDeadline
@@ -353,9 +398,10 @@ package final class BroadcastRing: @unchecked Sendable {
         return found
     }
 
-    private func oldestStart(since time: Instant) -> Mark? {
-        let offsets = firstMark(atOrAfter: safeStart)..<marks.count
-        return offsets.first { marks[$0].isStart && marks[$0].time >= time }.map { marks[$0] }
+    private func oldestStart(for cursor: Cursor) -> Mark? {
+        (firstMark(atOrAfter: safeStart)..<marks.count).lazy.map { self.marks[$0] }.first {
+            $0.isStart && $0.time >= cursor.earliestStart && $0.arrival >= cursor.earliestArrival
+        }
     }
 
     private func isMark(_ position: Int64) -> Bool {

@@ -11,8 +11,6 @@ package final class StreamBoard: Sendable {
     /// Without packets for so long, the source is away.
     private static let silenceLimit = Nanoseconds.milliseconds(2500)
 
-    /// How long new clients wait for a keyframe after media was withheld. Some streams have none that can be found.
-    private static let keyframeTimeout = Nanoseconds.seconds(12)
     /// The longest that a packet takes from the source's buffers through the smoother and the scaler.
     private static let scalerDelay = Nanoseconds.milliseconds(2500)
 
@@ -214,8 +212,14 @@ package final class StreamBoard: Sendable {
             cutoff = nil
             isWithholding.store(false, ordering: .relaxed)
             guard let (ring, kind) = source.withLock({ $0 }) else { return }
-            ring.unseal(waitingForKeyframeUntil: kind == .bytes ? now : now + StreamBoard.keyframeTimeout)
+            ring.unseal(waitingForKeyframeUntil: kind == .bytes ? now : now + BroadcastRing.keyframeTimeout)
         }
+    }
+
+    /// From when on a viewer whose earliest time is `earliest` may start; `nil` until that can be told.
+    func earliestStart(since earliest: Instant) -> Instant? {
+        guard earliest > .zero, let ring = source.withLock({ $0?.ring }) else { return earliest }
+        return ring.earliestStart(since: earliest, now: MonotonicClock.now)
     }
 
     /// Packets have been added to the ring at `now`.

@@ -66,13 +66,15 @@ package final class StreamClient: HTTPStream {
     private let movie: LiveMP4?
     private let slot: ClientSlot
     private var cursor = BroadcastRing.Cursor()
+    private var start: StartLimit
+    private var hasFailed = false
 
     /// A reader of `ring`, which is that of `movie` if there is one. Without a ring it waits for the stream to begin.
     init(
         _ kind: StreamViewer.Kind, of ring: BroadcastRing?, movie: LiveMP4? = nil, at address: SocketAddress,
-        _ board: StreamBoard,
-        _ limits: [ClientLimit]
+        reaching limit: LiveLimit, _ board: StreamBoard, _ limits: [ClientLimit]
     ) {
+        start = StartLimit(limit)
         self.board = board
         self.ring = ring
         self.movie = movie
@@ -95,8 +97,8 @@ package final class StreamClient: HTTPStream {
         return ring
     }
 
-    /// True when an operator has disconnected it.
-    package var isAborted: Bool { slot.viewer.isDisconnected }
+    /// True when an operator has disconnected it, or it has had all of a remuxer that has failed.
+    package var isAborted: Bool { slot.viewer.isDisconnected || hasFailed }
 
     /// Raised when its stream has grown.
     package var signal: StreamSignal? { movie?.signal ?? board.streamSignal }
@@ -113,7 +115,8 @@ package final class StreamClient: HTTPStream {
 
     /// Puts the next bytes in `buffer`.
     package func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
-        guard !isAborted, let ring = currentRing else { return .later }
+        guard !isAborted, let ring = currentRing, let earliest = start.time(on: board) else { return .later }
+        cursor.earliestArrival = earliest
         let skipped = cursor.skippedByteCount
         let outcome = ring.read(&cursor, into: buffer)
         board.skippedByteCount.add(Int(cursor.skippedByteCount - skipped), ordering: .relaxed)
@@ -124,10 +127,10 @@ package final class StreamClient: HTTPStream {
             return .bytes(count)
         case .nothing: return .later
         case .ended:
-            if let error = movie?.error {
-                board.notices.post("cannot remux the stream to MP4: \(error.message)")
-            }
-            return .end
+            guard let error = movie?.error else { return .end }
+            board.notices.post("cannot remux the stream to MP4: \(error.message)")
+            hasFailed = true
+            return .later
         }
     }
 }

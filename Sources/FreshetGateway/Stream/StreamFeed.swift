@@ -113,9 +113,9 @@ package struct StreamFeed: ~Copyable {
         hasStart = true
         if let time = cutter.playedMicroseconds { gops = (gops.last, time - gops.start, time) }
         ring.setHead(cutter.tables)
-        ring.mark(
-            back: tableRunByteCount ?? 0, isStart: true, needsHead: tableRunByteCount == nil,
-            at: MonotonicClock.now)
+        let now = MonotonicClock.now
+        ring.noteFrame(at: now)
+        ring.mark(back: tableRunByteCount ?? 0, isStart: true, needsHead: tableRunByteCount == nil, at: now)
     }
 
     /// Watches the counters, and whether tables stand right here.
@@ -123,6 +123,9 @@ package struct StreamFeed: ~Copyable {
         let span = RawSpan(_unsafeBytes: bytes)
         guard let packet = TSPacket(parsing: span) else { return }
         if case .gap(let count) = continuity.check(packet) { missingCount += count }
+        if packet.flags.contains(.startsUnit), PESHeader(leniently: packet, bytes: span) != nil {
+            ring.noteFrame(at: MonotonicClock.now)
+        }
         if packet.pid == TSPacket.programAssociationPID, packet.flags.contains(.startsUnit) {
             tableRunByteCount = StreamFeed.size
             // Until there was a keyframe, a reader who starts at the end gets what is known.

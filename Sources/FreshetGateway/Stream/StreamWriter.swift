@@ -23,9 +23,8 @@ package struct StreamWriter: ~Copyable {
         while let packet = input.popFirst() {
             if feed == nil { feed = board.feed(first: packet) }
             if board.isWithholding.load(ordering: .relaxed) {
-                // A file is read far ahead, and counts as arriving when it is played.
-                let isLive = packet.info.flags.delivery == .realTime && packet.info.arrival != .zero
-                let arrival = isLive ? packet.info.arrival : context.now
+                let arrival =
+                    packet.info.liveArrival(isReceived: context.shared.isReceivedLive, now: context.now)
                 board.endWithholding(ifBefore: arrival, now: context.now)
             }
             feed?.take(packet)

@@ -48,6 +48,8 @@ final class SocketConnection {
     var lastSend = Instant.zero
     /// The writer's count at that time.
     private var lastSentByteCount = 0
+    /// Its client could otherwise not tell a response that ends early from a complete one.
+    private var resetsOnClose = false
     /// Its owner has a request, and has not been told that this is answered.
     private var isAnswering = false
 
@@ -132,6 +134,8 @@ final class SocketConnection {
             isBlocked = !isFlushed
             http.noteOutput(isBlocked: isBlocked, hasProgressed: writer.sentByteCount != sentBefore, at: now)
         }
+        // Its source may have failed in that step.
+        if isFlushed, subscriber?.isAborted == true { close() }
         // A client counts until the kernel has its last byte.
         if isFlushed, !http.hasSource { subscriber = nil }
         if writer.sentByteCount != lastSentByteCount {
@@ -147,6 +151,7 @@ final class SocketConnection {
 
     /// Returns true if another step is due.
     private func step(at now: Instant) -> Bool {
+        if http.isFramedByClose, !exchange(&resetsOnClose, with: true) { transport.socket.set(.resetOnClose) }
         do {
             switch try transport.send(by: { http.advance(into: &$0, at: now) }) {
             case .wait: return false
@@ -156,6 +161,7 @@ final class SocketConnection {
                 owner.received(request, on: self)
             case .opened: owner.opened(self)
             case .shutDown:
+                if exchange(&resetsOnClose, with: false) { transport.socket.set(.finishOnClose) }
                 transport.shutDown()
                 _ = transport.writer.flush()
             case .close: close()

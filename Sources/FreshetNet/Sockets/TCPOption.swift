@@ -14,6 +14,8 @@ enum TCPOption {
     case automaticBuffers
     /// Closing resets the connection, which leaves nothing behind in the kernel.
     case resetOnClose
+    /// Closing ends the connection in order, as it does by default.
+    case finishOnClose
 
     /// `SO_BUF_LOCK`, which older headers lack.
     private static let bufferLock: Int32 = 72
@@ -35,6 +37,7 @@ enum TCPOption {
         case .sendBuffer(let byteCount): set(SO_SNDBUF, byteCount / 2, level: SOL_SOCKET)
         case .automaticBuffers: set(Self.bufferLock, 0, level: SOL_SOCKET)
         case .resetOnClose: set(SO_LINGER, 1, 0, level: SOL_SOCKET)
+        case .finishOnClose: set(SO_LINGER, 0, 0, level: SOL_SOCKET)
         }
     }
 }

@@ -35,7 +35,8 @@ struct AccessGate {
     func answer(_ request: HTTPRequest, for resource: AccessResource, by route: () -> HTTPAnswer)
         -> HTTPAnswer
     {
-        let permit = AccessPermit(request.tokens, to: resource, in: directory)
+        let isDownload = request.path.split(separator: "/").last == ClipDownload.file[...]
+        let permit = AccessPermit(request.tokens, to: resource, in: directory, outlastsTokens: isDownload)
         if let refusal = permit.check() {
             if refusal == .invalid, request.query["site-token"] != nil, case .outputs(let name) = resource {
                 directory[name]?.read(\.routes).board.post(
@@ -86,18 +87,18 @@ struct AccessGate {
     }
 }
 
-/// A response body that ends with its permit.
+/// A response body that breaks off when its permit ends.
 private final class GuardedStream: HTTPStream {
     private let stream: any HTTPStream
     private let permit: AccessPermit
 
     init(_ stream: any HTTPStream, _ permit: AccessPermit) { (self.stream, self.permit) = (stream, permit) }
 
-    var isAborted: Bool { stream.isAborted }
+    var isAborted: Bool { stream.isAborted || permit.check() != nil }
     var signal: StreamSignal? { stream.signal }
 
     func read(into buffer: UnsafeMutableRawBufferPointer) -> HTTPPiece {
-        permit.check() == nil ? stream.read(into: buffer) : .end
+        permit.check() == nil ? stream.read(into: buffer) : .later
     }
 }
 

@@ -10,9 +10,15 @@ final class AccessPermit {
     private var version: Int?
     private var expiry: Int64?
     private var refusal: AccessRefusal?
+    /// The Unix second for which the tokens are checked, if that is not the present one.
+    private let start: Int64?
 
-    /// A permit that has not been checked yet.
-    init(_ tokens: [String], to resource: AccessResource, in directory: ChannelDirectory) {
+    /// A permit that has not been checked yet. If it `outlastsTokens`, only new rules end it.
+    init(
+        _ tokens: [String], to resource: AccessResource, in directory: ChannelDirectory,
+        outlastsTokens: Bool = false
+    ) {
+        start = outlastsTokens ? WallTime.now.unixSeconds : nil
         (self.tokens, self.resource, self.directory) = (tokens, resource, directory)
     }
 
@@ -22,14 +28,14 @@ final class AccessPermit {
     func check() -> AccessRefusal? {
         if let refusal { return refusal }
         let current = directory.accessVersion
-        if version == current, expiry.map({ AccessPermit.now < $0 }) ?? true { return nil }
+        if version == current, expiry.map({ now < $0 }) ?? true { return nil }
         version = current
-        do { expiry = try directory.access.admit(tokens, to: resource, at: AccessPermit.now) } catch {
+        do { expiry = try directory.access.admit(tokens, to: resource, at: now) } catch {
             refusal = error
             directory.refusals.add(error)
         }
         return refusal
     }
 
-    private static var now: Int64 { WallTime.now.unixSeconds }
+    private var now: Int64 { start ?? WallTime.now.unixSeconds }
 }

@@ -109,7 +109,10 @@ struct AccessRules: Sendable {
     }
 
     /// What admits the holder of `tokens` to the channel `name` at a site's gateway, as long and as far back as here.
-    func siteTokens(for tokens: [String], of name: String, at now: Int64) -> SiteTokens? {
+    /// The channel hides what is before the Unix millisecond `hiddenBefore`.
+    func siteTokens(for tokens: [String], of name: String, hiddenBefore: Int64 = 0, at now: Int64)
+        -> SiteTokens?
+    {
         // The API's token does not expire. Whole days keep the page's URL the same when it reconnects.
         let own: ScopedTokenKey.Claims? =
             hasAPIToken(tokens) ? (.viewer, (now / Self.secondsPerDay + 2) * Self.secondsPerDay, 0) : nil
@@ -120,7 +123,10 @@ struct AccessRules: Sendable {
         let widest = own ?? widestClaims(of: tokens, for: name, at: now)
         return SiteTokens(
             live: key.signedToken(stream: name, expiry: expiry),
-            rewind: widest.map { key.signedToken(stream: name, expiry: $0.expiry, since: $0.since) })
+            rewind: widest.map { claims in
+                let since = max(claims.since ?? 0, (hiddenBefore + 999) / 1000)
+                return key.signedToken(stream: name, expiry: claims.expiry, since: since)
+            })
     }
 
     /// True when the service whose gateway this one is has signed `token` for the channel `name`, and it is valid `now`.

@@ -2,13 +2,14 @@ import FreshetGateway
 import FreshetMedia
 import FreshetNet
 
-/// What one client may see of a channel's recording, while its tokens expire and the rules change.
+/// What one client may see of a channel's past, while its tokens expire and the rules change.
 final class RewindPermit {
     private let tokens: [String]
     private let name: String
     private let index: RewindIndex
     private let directory: ChannelDirectory
     private var known: (version: Int, view: RewindView, expiry: Int64)?
+    private var signed: (hiddenBefore: Int64, tokens: SiteTokens?)?
 
     init(_ tokens: [String], to channel: ChannelStatus, in directory: ChannelDirectory) {
         self.tokens = tokens
@@ -17,15 +18,33 @@ final class RewindPermit {
         self.directory = directory
     }
 
-    /// What it may see now; `nil` while the channel has no `rewind`.
+    /// What it may see of the recording now; `nil` while the channel has no `rewind`.
     func offer() -> RewindOffer? {
-        guard index.window > 0 else { return nil }
+        index.window > 0 ? RewindOffer(index, view: view, workers: directory.rewindWorkers) : nil
+    }
+
+    /// How far back it may reach in the live buffers. A channel that is opened withholds what has come before by itself.
+    var liveLimit: LiveLimit { LiveLimit(times: [view.since(isOpen: true), index.hiddenBefore]) }
+
+    /// What admits it at the gateway of its site, as far back as here.
+    var siteTokens: SiteTokens? {
+        let hiddenBefore = index.hiddenBefore
+        if signed?.hiddenBefore != hiddenBefore {
+            let now = WallTime.now.unixSeconds
+            signed = (
+                hiddenBefore,
+                directory.access.siteTokens(for: tokens, of: name, hiddenBefore: hiddenBefore, at: now)
+            )
+        }
+        return signed?.tokens
+    }
+
+    private var view: RewindView {
         let version = directory.accessVersion
         let now = WallTime.now.unixSeconds
-        if known?.version != version || now >= known?.expiry ?? 0 {
-            let (view, expiry) = directory.access.rewindView(for: tokens, of: name, at: now)
-            known = (version, view, expiry)
-        }
-        return known.flatMap { RewindOffer(index, view: $0.view, workers: directory.rewindWorkers) }
+        if let known, known.version == version, now < known.expiry { return known.view }
+        let (view, expiry) = directory.access.rewindView(for: tokens, of: name, at: now)
+        known = (version, view, expiry)
+        return view
     }
 }

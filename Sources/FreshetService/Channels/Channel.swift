@@ -54,7 +54,8 @@ final class Channel {
     var isLeaving: Bool { isRemoved && run != nil }
     /// That of its run, unless that is ending.
     var activeHost: RunHost? { run?.isStopping == false ? run?.hosted.host : nil }
-    var hasRewind: Bool { status.rewindIndex.window > 0 }
+    /// Those of its own recording; `nil` without `rewind`.
+    var rewindLimits: RetentionLimits? { policy.rewind.limits }
     private var board: StreamBoard { policy.routes.board }
 
     /// True when it runs on demand and nobody wants it.

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetGateway
+import FreshetMedia
 import FreshetNet
 import Synchronization
 
@@ -57,10 +58,13 @@ final class ChannelDirectory: Sendable {
     let hasUnsavedChanges = Atomic(false)
     let siteRegistry = SiteRegistry()
     let rewindWorkers = RewindWorkers()
+    /// What the channels' file rules share.
+    let files: FileRule.Shared
     private let publicationCount = Atomic(0)
     private let requests = Mutex<[Request]>([])
 
-    init(_ configuration: ServiceConfiguration, wakeup: Wakeup) {
+    init(_ configuration: ServiceConfiguration, wakeup: Wakeup, files: FileRule.Shared = .init()) {
+        self.files = files
         let access = AccessRules(configuration, channels: configuration.channels, key: nil)
         contents = Mutex(Contents(configuration: configuration, access: access))
         self.wakeup = wakeup

@@ -86,6 +86,7 @@ struct ChannelPolicy {
     /// The channel's run has ended.
     mutating func noteEndOfRun(at now: Instant) {
         protectRecording(openingAt: now)
+        rewind.index.backupSince = .distantFuture
         if exchange(&awaitsEndOfRun, with: false) { routes.board.withholdMedia(before: now) }
     }
 

@@ -11,6 +11,8 @@ struct ChannelRewind {
     let index: RewindIndex
     /// The stage that the index follows, as text, and whether its files are confined.
     private var followed = (stage: "", isConfined: false)
+    /// Those of the channel's own recording; `nil` without `rewind`.
+    private(set) var limits: RetentionLimits?
     private var scanner: RewindScanner?
     private var scan: BackgroundJob<Void>?
     private var scanDeadline = Instant.zero
@@ -23,8 +25,10 @@ struct ChannelRewind {
     }
 
     mutating func follow(_ definition: ChannelDefinition, files: FileRule.Shared) {
-        index.hide(before: definition.rewindStart?.milliseconds ?? 0)
+        index.hiddenBefore = definition.rewindStart?.milliseconds ?? 0
+        index.isReceivedLive = definition.plan.has(.receivesDatagrams)
         let stage = definition.plan.rewindStage
+        limits = stage.map { RecordStage.rewindLimits($0.arguments) }
         let next = (stage.map { PipelineDiagram.text([$0]) } ?? "", definition.isConfined)
         guard exchange(&followed, with: next) != next else { return }
         var record = stage.flatMap { $0.has(.records) ? try? RecordStage.options($0.arguments) : nil }

@@ -383,10 +383,10 @@ final class ChannelSet {
     /// Publishes every channel's counters.
     func sample(at now: Instant) {
         for channel in channels { channel.sample(at: now) }
-        let hasRewind = channels.contains(where: \.hasRewind)
-        if let warning = resources.rewindFolders.advance(to: now, isRecording: hasRewind) {
-            resources.log.write(.warning, warning)
+        let limits = channels.compactMap { channel in
+            channel.rewindLimits.map { (channel.definition.name, $0) }
         }
+        resources.rewindFolders.advance(to: now, limits: limits, log: resources.log)
         editor.saveAgain()
         directory.hasUnsavedChanges.store(editor.hasUnsavedChanges, ordering: .relaxed)
         let lackedKey = viewerKey.isMissed

@@ -23,6 +23,10 @@ struct SRTDirectory: SRTChannels {
         return { permit.check()?.logText }
     }
 
+    func limit(forReaderOf channel: String, tokens: [String]) -> LiveLimit {
+        channels[channel].map { RewindPermit(tokens, to: $0.status, in: channels).liveLimit } ?? .unlimited
+    }
+
     func demand(channel: String) {
         if let handle = channels[channel] { channels.demand(handle) }
     }

@@ -29,7 +29,7 @@ enum ChannelPart: CaseIterable {
         ),
         ([.source, .backup, .destinations], ["ca-file", "insecure"]),
         ([.backup], ["backup", "backup-after"]),
-        ([.recording], ["duration", "segment", "index", "keep-size"]),
+        ([.recording], ["duration", "segment", "segment-align", "index", "keep-size"]),
         ([.destinations, .announcement], ["ttl", "sdp"]),
         (trees, ["name", "listen", "wait-viewers", "token", "require-token", "island", "parity"]),
         (trees.union([.source, .cache]), ["cache", "cache-size", "serve", "serve-rate", "linger"]),

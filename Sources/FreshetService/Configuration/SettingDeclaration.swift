@@ -197,7 +197,7 @@ extension [SettingDeclaration] {
             "With `true`, the viewers' browsers forward the stream to each other (P2P)."),
         Element(
             "rewind-from", .live,
-            "A time such as `2030-05-17T14:30:00Z`. Nobody can rewind to what was recorded before it."),
+            "A time such as `2030-05-17T14:30:00Z`. Nobody can go back to what came before it, by any route."),
         Element(
             "on-demand", .live, default: "false",
             "With `true`, the channel starts for its first viewer and stops 10 s after the last. A "

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetGateway
 import FreshetNet
 
 /// What lets a service start, and would fail its viewers on the day of a show.
@@ -65,7 +66,20 @@ enum ShowWarnings {
             else { return nil }
             return "channel \(channel.name): keep is shorter than rewind, so viewers cannot go back that far"
         }
-        return onDemand + ofAccess + ofRewind
+        let hasGateway = service.sites.table.sites.contains { $0.gateway != nil }
+        let ofGateways = channels.filter {
+            hasGateway && $0.rewindStart != nil && $0.access ?? service.access != .token
+        }.map {
+            "channel \($0.name): it is open, so no token takes its rewind-from to a site's gateway; set that there too"
+        }
+        let ofCaches = channels.filter { channel in
+            (channel.rewindStart != nil || channel.access ?? service.access == .token)
+                && channel.plan.allStages.contains { !$0.arguments.texts(declared: .cachePort).isEmpty }
+        }.map {
+            "channel \($0.name): every member of its tree can fetch all that its cache keeps, whatever rewind-from and "
+                + "the token's earliest time say"
+        }
+        return onDemand + ofAccess + ofRewind + ofGateways + ofCaches
     }
 
     /// That of this service's key, which an earlier set-up has copied from the first service.

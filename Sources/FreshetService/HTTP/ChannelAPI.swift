@@ -39,7 +39,8 @@ struct ChannelAPI {
         object(status: status) { $0.member("error", SafeText.line(message)) }
     }
 
-    private static func object(status: Int = 200, _ members: (inout JSONWriter) -> Void) -> HTTPAnswer {
+    /// A response with a JSON object.
+    static func object(status: Int = 200, _ members: (inout JSONWriter) -> Void) -> HTTPAnswer {
         var writer = JSONWriter()
         writer.object(members)
         return .json(status: status, writer.bytes)
@@ -74,6 +75,17 @@ struct ChannelAPI {
             guard let text = request.query["since"] else { return self.link(to: name, since: nil) }
             return self.link(to: name, since: try WallTime(parsing: text, name: "since").unixSeconds)
         }
+        func spans() throws(StageError) -> HTTPAnswer {
+            let times = request.query["from"] == nil ? nil : try ClipDownload.span(in: request.query)
+            return withStatus(of: name) {
+                RecordingAPI.spans(
+                    of: RewindPermit(request.tokens, to: $0, in: directory).offer(), sizeOf: times)
+            }
+        }
+        func deleteRecordings() throws(StageError) -> HTTPAnswer {
+            let time = try RecordingAPI.timeOfDeletion(in: request.query)
+            return withStatus(of: name) { RecordingAPI.delete(before: time, of: $0, files: directory.files) }
+        }
         switch path {
         case []:
             return [
@@ -89,7 +101,8 @@ struct ChannelAPI {
                 .delete: { ask(.edit(name, .revert), about: name) },
             ]
         case ["link"]: return [.get: link]
-        case ["spans"]: return [.get: { spans(of: name, for: request.tokens) }]
+        case ["spans"]: return [.get: spans]
+        case ["recordings"]: return [.delete: deleteRecordings]
         case ["restart"]: return [.post: { ask(.restart(name), about: name) }]
         case ["viewers"]: return [.get: viewers]
         default:
@@ -140,22 +153,6 @@ struct ChannelAPI {
     private func sites(of name: String, hasToken: Bool) -> HTTPAnswer {
         withStatus(of: name) { channel in
             ChannelAPI.object { channel.routes.audience.report.write(into: &$0, showsAddresses: hasToken) }
-        }
-    }
-
-    private func spans(of name: String, for tokens: [String]) -> HTTPAnswer {
-        withStatus(of: name) { channel in
-            let spans = RewindPermit(tokens, to: channel, in: directory).offer()?.spans ?? []
-            return ChannelAPI.object { writer in
-                writer.array("spans") { writer in
-                    for span in spans {
-                        writer.object { writer in
-                            writer.member("from", WallTime(milliseconds: span.lowerBound).text)
-                            writer.member("to", WallTime(milliseconds: span.upperBound).text)
-                        }
-                    }
-                }
-            }
         }
     }
 

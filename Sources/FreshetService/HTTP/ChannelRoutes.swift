@@ -78,7 +78,8 @@ struct ChannelRoutes {
         }
         demand()
         let answer = status.routes.answer(
-            file, of: rendition, from: request.client, segmentQuery: request.tokenQuery)
+            file, of: rendition, from: request.client, segmentQuery: request.tokenQuery,
+            reaching: RewindPermit(request.tokens, to: status, in: directory).liveLimit)
         guard case .later(let poll) = answer.body else { return answer }
         return .later {
             demand()
@@ -93,14 +94,18 @@ struct ChannelRoutes {
 
     /// A download would take from the live viewers of a site whose uplink is full.
     private func clip(of name: String, for request: HTTPRequest) -> HTTPAnswer {
-        guard let status = directory[name]?.status, status.definition.plan.servesHTTP else {
+        guard let handle = directory[name], case let status = handle.status, status.definition.plan.servesHTTP
+        else {
             return .sentence(404, "there is no channel '\(name.prefix(64))' with rewind")
         }
         if status.routes.audience.isFull(directory.sites.table.site(of: request.client)) {
             return .retryLater("your network's connection is full; try again later")
         }
         let permit = RewindPermit(request.tokens, to: status, in: directory)
-        return ClipDownload.answer(request, of: name, on: status.routes.board, offer: permit.offer)
+        return ClipDownload.answer(request, of: name, on: status.routes.board, offer: permit.offer) {
+            [directory] in
+            directory[name] === handle && handle.read(\.definition.plan.servesHTTP)
+        }
     }
 
     /// The client stays while the channel exists and serves HTTP.
@@ -111,8 +116,6 @@ struct ChannelRoutes {
         let port = "\(server.port)"
         let name = handle.read(\.definition.name)
         let rewind = RewindPermit(request.tokens, to: handle.status, in: directory)
-        let siteTokens = directory.access.siteTokens(
-            for: request.tokens, of: name, at: WallTime.now.unixSeconds)
         let isTrusted = directory.contents.withLock { contents in
             contents.configuration.publicURL.map(request.isFromOrigin) == true
                 || contents.access.isSigned(
@@ -129,8 +132,8 @@ struct ChannelRoutes {
                 hasEnded: status.state == .ended,
                 peers: PeerSettings(
                     isOn: definition.plan.hasPeers, sites: sites.table, stun: sites.stun ?? port,
-                    registry: directory.siteRegistry, siteTokens: siteTokens),
-                rewind: rewind.offer())
+                    registry: directory.siteRegistry, siteTokens: rewind.siteTokens),
+                rewind: rewind.offer(), limit: rewind.liveLimit)
         }
     }
 

@@ -20,10 +20,11 @@ import Testing
     private func read(_ ring: BroadcastRing, from start: BroadcastRing.Cursor) -> [UInt8] {
         var cursor = start
         var bytes = [UInt8](repeating: 0xFF, count: 16 << 20)
-        guard case .bytes(let count) = bytes.withUnsafeMutableBytes({ ring.read(&cursor, into: $0) }) else {
-            return []
+        var all: [UInt8] = []
+        while case .bytes(let count) = bytes.withUnsafeMutableBytes({ ring.read(&cursor, into: $0) }) {
+            all += bytes[..<count]
         }
-        return Array(bytes[..<count])
+        return all
     }
 
     @Test func `a buffer grows for a long GOP, and for the one before it that HLS needs`() {

@@ -48,7 +48,7 @@ import Testing
 
     private func hasEnded(_ answer: HTTPAnswer) -> Bool {
         switch answer.body {
-        case .stream(let stream): stream.read(into: .init(start: nil, count: 0)) == .end
+        case .stream(let stream): stream.isAborted
         case .webSocket(let session): if case .close(1008, _) = session.next() { true } else { false }
         default: false
         }

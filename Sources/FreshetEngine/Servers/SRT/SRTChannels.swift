@@ -11,6 +11,8 @@ package protocol SRTChannels: Sendable {
     func srtChannel(_ name: String) -> SRTChannel?
     /// The admission of a reader of `channel` who has `tokens`.
     func permit(forReaderOf channel: String, tokens: [String]) -> SRTPermit
+    /// How far back that reader may reach.
+    func limit(forReaderOf channel: String, tokens: [String]) -> LiveLimit
     /// Starts `channel` for a new reader, if it runs on demand.
     func demand(channel: String)
 }

@@ -106,7 +106,7 @@ final class SRTConnections {
             handshakes.refuse(admission, refusal)
             return socket.close()
         }
-        readers[socket] = SRTReader(socket, admission, routes: routes, permit: admission.permit(in: channels))
+        readers[socket] = SRTReader(socket, admission, routes: routes, among: channels)
         channels.demand(channel: admission.id.channel)
         listener.watch(socket, true)
         if !socket.isConnected { close(socket) }

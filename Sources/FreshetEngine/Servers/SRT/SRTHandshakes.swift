@@ -21,8 +21,11 @@ struct SRTAdmission: Sendable {
 
     /// The caller's permit as a reader of one of the `channels`.
     func permit(in channels: any SRTChannels) -> SRTPermit {
-        channels.permit(forReaderOf: id.channel, tokens: id.secret.isEmpty ? [] : [id.secret])
+        channels.permit(forReaderOf: id.channel, tokens: tokens)
     }
+
+    /// The token of a reader, if it has one.
+    var tokens: [String] { id.secret.isEmpty ? [] : [id.secret] }
 
     /// What the log calls it.
     var name: String { id.mode == .publish ? peer.name : "the SRT reader at \(address)" }

@@ -46,12 +46,15 @@ final class SRTReader {
     private var stallEnd = Instant.zero
     private var closeDeadline: Instant?
 
-    init(_ socket: SRTSocket, _ admission: SRTAdmission, routes: StreamRoutes, permit: @escaping SRTPermit) {
-        self.permit = permit
+    init(
+        _ socket: SRTSocket, _ admission: SRTAdmission, routes: StreamRoutes, among channels: any SRTChannels
+    ) {
+        permit = admission.permit(in: channels)
         self.socket = socket
         self.admission = admission
         self.routes = routes
-        client = routes.client(at: admission.address)
+        let limit = channels.limit(forReaderOf: admission.id.channel, tokens: admission.tokens)
+        client = routes.client(at: admission.address, reaching: limit)
         let terms = SRTTerms(socket, admission)
         latency = terms.latency
         messageByteCount = terms.messageByteCount

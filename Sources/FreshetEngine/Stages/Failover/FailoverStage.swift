@@ -65,7 +65,11 @@ struct FailoverStage: Stage, ~Copyable {
     /// How long the end waits for the backup's thread, which a name lookup can hold.
     private static let stopTimeout = Nanoseconds.seconds(1)
 
+    /// The last frames of the source reach a recorder within so long.
+    private static let recorderDelay = Nanoseconds.seconds(2)
+
     private let host: RunHost?
+    private var hasPlayedSource = false
     private var backup: Backup?
     private var check: BackupCheck?
     private var wakeup: Wakeup?
@@ -129,6 +133,8 @@ struct FailoverStage: Stage, ~Copyable {
                 ? nil : try Backup(changed, rule: host?.fileRule ?? .unrestricted)
             try use(next, context: &context)
         }
+        let count = output.count
+        defer { if output.count > count { noteSide(context: &context) } }
         guard let failover else { return pass(&input, into: &output) }
         if failover.needsBackup(at: context.now), let silence = host?.publishPoint?.partialFrameSilence {
             failover.notePacket(at: context.now - silence)
@@ -144,6 +150,17 @@ struct FailoverStage: Stage, ~Copyable {
         // A frame that waits for its time has a deadline of its own.
         if !input.isEmpty, !output.isFull, !failover.holdsFrame {
             nextDeadline = context.now + FailoverStage.retryInterval
+        }
+    }
+
+    /// Tells the channel's recording whether the frames that it has just given are the backup's.
+    private mutating func noteSide(context: inout StageContext) {
+        guard let index = host?.rewindIndex else { return }
+        if context.counters[.onBackup] == 0 {
+            hasPlayedSource = true
+            index.backupSince = .distantFuture
+        } else if index.backupSince == .distantFuture {
+            index.backupSince = context.now + (hasPlayedSource ? Self.recorderDelay : .zero)
         }
     }
 

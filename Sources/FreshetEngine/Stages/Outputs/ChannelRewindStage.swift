@@ -1,7 +1,10 @@
 internal import FreshetCore
 internal import FreshetMedia
+internal import Synchronization
 
 /// `channel-rewind`: records a channel of `freshet serve` into the service's state folder, for viewers who rewind.
+///
+/// It pauses once the channel's backup has played for a while, so that a slate does not fill the disk.
 struct ChannelRewindStage: Stage, ~Copyable {
     static var descriptor: StageDescriptor {
         StageDescriptor(
@@ -15,15 +18,24 @@ struct ChannelRewindStage: Stage, ~Copyable {
         )
         .declaring(.localOutput)
         .with(
-            [.recordsForRewind, .countsBytes], rules: StageRules(outputName: .fixed("rewind"), check: check))
+            [.recordsForRewind, .countsBytes],
+            rules: StageRules(
+                outputName: .fixed("rewind"),
+                warnings: { arguments, _ in RecordStage.rewindWarnings(of: arguments) },
+                check: check))
     }
 
+    /// So much of the backup is recorded.
+    private static let backupLimit = Nanoseconds.seconds(180)
+
+    private let index: RewindIndex
     private let folder: RewindFolder
-    private let window: Nanoseconds
+    private let health: StageHealth?
     private var recorder: RecordStage
+    private var isPaused = false
 
     init(arguments: StageArguments) throws(StageError) {
-        guard let folder = arguments.host?.rewindIndex?.folder else {
+        guard let index = arguments.host?.rewindIndex, let folder = index.folder else {
             throw .usage("channel-rewind works only in a channel of freshet serve")
         }
         let window = arguments.duration("rewind") ?? .zero
@@ -33,7 +45,8 @@ struct ChannelRewindStage: Stage, ~Copyable {
         options.onComplete = { _ in }
         let recorder = try RecordStage(options, arguments: arguments)
         self.folder = folder
-        self.window = window
+        self.index = index
+        health = arguments.health
         self.recorder = recorder
     }
 
@@ -42,14 +55,24 @@ struct ChannelRewindStage: Stage, ~Copyable {
     }
 
     mutating func start(context: inout StageContext) throws(StageError) {
-        try folder.create(window: window)
+        try folder.create()
         try recorder.start(context: &context)
     }
 
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        try recorder.process(&input, into: &output, context: &context)
+        guard context.now - Self.backupLimit >= index.backupSince else {
+            isPaused = false
+            return try recorder.process(&input, into: &output, context: &context)
+        }
+        if !exchange(&isPaused, with: true) {
+            try recorder.interrupt()
+            context.report(.notice("the backup goes on, so the recording for rewind waits for the source"))
+        }
+        input.removeAll()
+        // It has not stalled.
+        health?.writeCount.add(1, ordering: .relaxed)
     }
 
     mutating func advance(into output: inout PacketBatch, context: inout StageContext) throws(StageError) {

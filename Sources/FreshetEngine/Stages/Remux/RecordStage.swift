@@ -24,6 +24,9 @@ public struct RecordStage: Stage, ~Copyable {
                     "segment", .seconds, default: "0",
                     "begin a new file at the first keyframe after so long; 0 for one file"),
                 StageParameter(
+                    "segment-align", .flag, default: "false",
+                    "begin it after each multiple of segment by the local clock, such as on the hour"),
+                StageParameter(
                     "index", .text, default: "",
                     "write a list of the files: CSV if its name ends in .csv, else JSON lines"),
                 StageParameter(
@@ -87,7 +90,20 @@ public struct RecordStage: Stage, ~Copyable {
 
     /// What may be a slip in the limits of a stage with `arguments`.
     static func warnings(of arguments: StageArguments) -> [String] {
-        (try? options(arguments)).map { $0.retention.warnings(segment: $0.segment) } ?? []
+        let ofKeep = (try? options(arguments)).map { $0.retention.warnings(segment: $0.segment) } ?? []
+        return ofKeep + rewindWarnings(of: arguments)
+    }
+
+    /// The limits that the parameter `rewind` in `arguments` sets for a channel's own recording.
+    package static func rewindLimits(_ arguments: StageArguments) -> RetentionLimits {
+        let text = arguments.givenTexts.last { $0.name == "rewind" }?.text ?? ""
+        return RetentionLimits(rewind: arguments.duration("rewind") ?? .zero, text: text)
+    }
+
+    /// What may be a slip in those.
+    static func rewindWarnings(of arguments: StageArguments) -> [String] {
+        let limits = rewindLimits(arguments)
+        return limits.warnings(segment: RewindFolder.segment(for: limits.age))
     }
 
     /// The retention of a channel's stage with `arguments`, for while it does not run; `nil` if it has none.
@@ -102,6 +118,10 @@ public struct RecordStage: Stage, ~Copyable {
         var options = Recorder.Options(path: arguments.text("output"))
         options.formatName = arguments.text("format")
         options.segment = arguments.duration("segment") ?? .zero
+        options.alignsSegments = arguments.flag("segment-align")
+        if options.alignsSegments, options.segment == .zero {
+            throw .usage("record: segment-align needs segment")
+        }
         options.duration = arguments.duration("duration") ?? .zero
         options.indexPath = arguments.text("index")
         options.streams = arguments.text("streams")
@@ -143,6 +163,9 @@ public struct RecordStage: Stage, ~Copyable {
         try recorder.flushIfDue(now: context.now)
         recorder.report(context: &context)
     }
+
+    /// Completes the segment. A later packet begins the next one.
+    func interrupt() throws(StageError) { try recorder.interrupt() }
 
     /// Completes the files; may take several calls.
     public mutating func finish(
