@@ -17,7 +17,7 @@ struct Suggestions {
         (["buffer", "delay", "jitter", "network-caching"], ["latency"]),
         (["reconnect", "stay", "retry"], ["stay", "reconnect"]),
         (["b:v", "vb", "bitrate", "rate"], ["video-rate"]), (["b:a", "ab"], ["audio-rate"]),
-        (["k"], ["insecure"]),
+        (["k"], ["insecure"]), (["y", "force"], ["overwrite"]), (["segment_atclocktime"], ["segment-align"]),
         (["iface", "miface", "localaddr"], ["interface"]),
         (["nack", "arq", "retransmit"], ["repair", "history"]),
         (["p", "port"], ["listen"]), (["cacert"], ["ca-file"]),
