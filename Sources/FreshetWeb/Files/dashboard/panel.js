@@ -8,7 +8,7 @@ import { html, setText } from "../player/page.js";
 import { Plots } from "./plots.js";
 import { Poller } from "./poller.js";
 import { Preview } from "./preview.js";
-import { showSpans } from "./recording.js";
+import { ClipForm, showSpans } from "./recording.js";
 import { showAudience, showLog, showOutputs } from "./sections.js";
 import { Viewers } from "./viewers.js";
 
@@ -37,6 +37,7 @@ export class Panel {
   #plots = new Plots(byId("plots"));
   #viewers = new Viewers(() => this.refresh());
   #health = new Health();
+  #clipForm = new ClipForm();
   /** Each section is read once, also out of sight, to learn its size. @type {Set<string>} */
   #read = new Set();
   /** @type {ViewersLink | undefined} */
@@ -141,6 +142,7 @@ export class Panel {
     this.#read.clear();
     this.#link = undefined;
     this.#viewers.reset();
+    this.#clipForm.reset();
     showAudience(undefined, undefined, 0);
     byId("log").hidden = byId("recording").hidden = true;
     byId("sections").inert = false;
@@ -173,7 +175,10 @@ export class Panel {
     const readSpans = async () => {
       /** @type {{ spans: Span[] }} */
       const recorded = spans ? await request(spans) : { spans: [] };
-      if (isCurrent()) showSpans(recorded.spans, new URL(`./${name}/`, location.href), this.#isAuthorized ? link : undefined);
+      if (!isCurrent()) return;
+      const page = new URL(`./${name}/`, location.href), linkPath = this.#isAuthorized ? link : undefined;
+      showSpans(recorded.spans, page, linkPath);
+      if (spans) await this.#clipForm.show(recorded.spans, { page, spansPath: spans, linkPath });
     };
     const readAudience = async () => {
       /** @type {[Tree | undefined, Audience | undefined]} */

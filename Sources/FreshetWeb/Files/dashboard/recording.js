@@ -1,12 +1,12 @@
 // @ts-check
-// A channel's recorded spans, each with its replay and its MP4 file.
+// A channel's recorded spans, each with its replay and its MP4 file, and a clip between two times.
 import { messageOf, request } from "./api.js";
 import { byId, setChildren, setNote } from "./elements.js";
-import { clock, localTime } from "./format.js";
+import { clock, localTime, size } from "./format.js";
 import { html, setText } from "../player/page.js";
 
 /** @import { ViewersLink } from "./links.js" */
-/** @typedef {{ from: string, to: string }} Span */
+/** @typedef {{ from: string, to: string, backup?: boolean }} Span */
 
 /**
  * The URLs of `span` at the viewers' `page`, with that page's token.
@@ -33,12 +33,88 @@ export function showSpans(spans, page, linkPath) {
   const rows = spans.map((span, index) => ({ span, key: index === 0 ? "" : span.from })).reverse();
   setChildren(byId("span-rows"), rows, ({ key }) => key, newRow, (row, { span }) => {
     const texts = [localTime(span.from), localTime(span.to), clock((Date.parse(span.to) - Date.parse(span.from)) / 1000)];
+    if (span.backup) texts[0] += " (backup)";
+    row.classList.toggle("backup", span.backup ?? false);
     texts.forEach((text, column) => setText(row.cells[column], text));
     row.querySelectorAll("a").forEach((link, index) => {
       link.href = spanLinks(span, page)[index];
       link.onclick = linkPath ? (event) => openWithToken(event, span, index, linkPath) : null;
     });
   });
+}
+
+/**
+ * The value of a field for a local time, at the whole second `seconds`.
+ * @param {number} seconds
+ */
+function fieldValue(seconds) {
+  return new Date((seconds - 60 * new Date(seconds * 1000).getTimezoneOffset()) * 1000).toISOString().slice(0, 19);
+}
+
+/** The form for a clip between two times. Until the user changes it, it has the last programme. */
+export class ClipForm {
+  #fields = ["clip-from", "clip-to"].map((id) => /** @type {HTMLInputElement} */ (byId(id)));
+  #link = /** @type {HTMLAnchorElement} */ (byId("clip-link"));
+  #isEdited = false;
+  /** @type {{ page: URL, spansPath: string, linkPath?: string } | undefined} */
+  #channel;
+  /** Counts its requests, so that a late answer is not shown. */
+  #requestCount = 0;
+
+  constructor() {
+    for (const field of this.#fields) {
+      field.onfocus = () => this.#isEdited = true;
+      field.oninput = () => this.#update();
+    }
+  }
+
+  /** Another channel is shown. */
+  reset() {
+    this.#isEdited = false;
+    this.#requestCount++;
+  }
+
+  /**
+   * @param {Span[]} spans
+   * @param {{ page: URL, spansPath: string, linkPath?: string }} channel
+   */
+  show(spans, channel) {
+    this.#channel = channel;
+    const last = spans.findLast(({ backup }) => !backup) ?? spans.at(-1);
+    if (!last) return;
+    if (!this.#isEdited) {
+      this.#fields[0].value = fieldValue(Math.floor(Date.parse(last.from) / 1000));
+      this.#fields[1].value = fieldValue(Math.ceil(Date.parse(last.to) / 1000));
+    }
+    return this.#update();
+  }
+
+  async #update() {
+    const count = ++this.#requestCount, channel = this.#channel;
+    const [start, end] = this.#fields.map(({ value }) => new Date(value).getTime());
+    if (!channel) return;
+    if (!(start < end)) return this.#refuse(start >= end ? "The end must be after the start." : "Give both times.");
+    const span = { from: new Date(start).toISOString(), to: new Date(end).toISOString() };
+    const { page, spansPath, linkPath } = channel;
+    this.#link.href = spanLinks(span, page)[1];
+    this.#link.onclick = linkPath ? (event) => openWithToken(event, span, 1, linkPath) : null;
+    try {
+      /** @type {{ bytes: number }} */
+      const { bytes } = await request(`${spansPath}?${new URLSearchParams(span)}`);
+      if (count !== this.#requestCount) return;
+      if (bytes === 0) return this.#refuse("Nothing is recorded in that time.");
+      this.#link.hidden = false;
+      setText(byId("clip-size"), `about ${size(bytes)}`);
+    } catch (error) {
+      if (count === this.#requestCount) this.#refuse(messageOf(error));
+    }
+  }
+
+  /** @param {string} sentence */
+  #refuse(sentence) {
+    this.#link.hidden = true;
+    setText(byId("clip-size"), sentence);
+  }
 }
 
 /**

@@ -84,7 +84,11 @@ export class Delivery {
       },
       site: () => this.#share(),
       uplink: () => this.#report(),
-      status: (status) => listener.status(status),
+      status: (status) => {
+        // The end of a programme is not for a child that comes for the next one.
+        if (status.state !== "live") this.backlog.clear();
+        listener.status(status);
+      },
       run: (run) => this.#description.change ? this.#description.run = run : listener.run(run),
       chunk: (chunk) => this.#takeFromGateway(chunk),
       quality: (message) => message.type === "switch" ? this.#description = { change: message } : listener.quality(message),

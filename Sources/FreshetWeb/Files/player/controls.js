@@ -17,6 +17,8 @@ const ICONS = {
 };
 /** The controls disappear when the pointer rests for so long. */
 const REST_MILLISECONDS = 3000;
+/** The click of a tap follows its end within so long, if it has one. */
+const CLICK_MILLISECONDS = 350;
 const SHARE_HELP = "This page exchanges the stream with other viewers on your network. They can learn your IP address.";
 
 /** @param {keyof typeof ICONS} name */
@@ -93,7 +95,14 @@ export class Controls {
     this.#fullScreen.onclick = this.video.ondblclick = () => this.#toggleFullScreen();
     this.video.onclick = () => this.#start.hidden ? this.#unmute.hidden || this.#setMuted(false) : this.#playWithSound();
     this.video.onvolumechange = element.onfullscreenchange = () => this.#draw();
-    element.onpointermove = element.onpointerdown = () => this.#wake();
+    element.onpointermove = () => this.#wake();
+    element.onpointerdown = ({ pointerType }) => {
+      // The bar stays covered until the tap that shows it is over.
+      element.classList.toggle("waking", pointerType !== "mouse" && !element.matches(".awake, .still"));
+      this.#wake();
+    };
+    element.onclick = element.onpointercancel = () => element.classList.remove("waking");
+    element.onpointerup = () => setTimeout(() => element.classList.remove("waking"), CLICK_MILLISECONDS);
     element.onkeydown = (event) => this.#press(event);
     element.onkeyup = () => this.seekBar.commit();
     this.video.onseeked = this.video.onplaying = () => this.#lastPicture.hidden = true;

@@ -1,10 +1,19 @@
 // @ts-check
 // The controls of a channel with `rewind`: the seek bar, LIVE, the speed, and the link to a moment. Times are Unix seconds.
 import { html, setText, svg } from "./page.js";
-import { timeText } from "./spans.js";
+import { distanceText, timeText } from "./spans.js";
+import { Track } from "./track.js";
 
 /** @import { Spans } from "./spans.js" */
-/** @typedef {{ spans: Spans, position?: number, speed: number, isLive: boolean }} Past `isLive` is about the programme. */
+/**
+ * @typedef {object} Past
+ * @property {Spans} spans
+ * @property {number} [position] The time of the picture, unless that is the live one.
+ * @property {number} [now] The gateway's time.
+ * @property {number} speed
+ * @property {boolean} isLive The channel has a stream.
+ * @property {boolean} isOnBackup That stream is not the programme.
+ */
 
 const SPEEDS = [1, 1.25, 1.5, 2];
 const STEP_COUNT = 1000;
@@ -16,8 +25,10 @@ const LINK_ICON = "M10 14a4 4 0 0 0 6 0l3-3a4 4 0 0 0-6-6l-1 1M14 10a4 4 0 0 0-6
 export class SeekBar {
   #time = html("span", { class: "time", "aria-hidden": "true" });
   slider = html("input", { type: "range", min: "0", max: `${STEP_COUNT}`, "aria-label": "Time" });
+  #distance = html("span", { class: "distance", "aria-hidden": "true" });
+  #track = new Track(this.slider);
   #live = html("button", { class: "live", type: "button", "aria-keyshortcuts": "l" }, "LIVE");
-  row = html("div", { class: "seek", hidden: "" }, this.#time, this.slider, this.#live);
+  row = html("div", { class: "seek", hidden: "" }, this.#track.element, " ", this.#time, " ", this.#distance, " ", this.#live);
   speed = html("select", { class: "speed", "aria-label": "Speed", hidden: "" });
   link = html("button", { type: "button", hidden: "" });
   replay = html("button", { class: "large replay", type: "button", hidden: "" }, "Watch the replay");
@@ -31,8 +42,9 @@ export class SeekBar {
   #past;
   /** The time that the viewer is dragging to, or has reached with a key that is still down. @type {number | undefined} */
   #chosenTime;
-  /** The time under the pointer. @type {number | undefined} */
-  #pointedTime;
+  /** The place of the pointer on the track. @type {number | undefined} */
+  #pointedPlace;
+  #isDragging = false;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #noticeTimer;
 
@@ -42,11 +54,24 @@ export class SeekBar {
     this.speed.append(...SPEEDS.map((speed) => new Option(`${speed}×`, `${speed}`)));
     this.link.title = this.link.ariaLabel = "Copy a link to this moment";
     this.link.append(svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: LINK_ICON })));
-    slider.oninput = () => this.#choose(this.#past?.spans.timeAt(slider.valueAsNumber / STEP_COUNT));
-    slider.onchange = slider.onpointerup = () => this.commit();
-    slider.onpointermove = ({ offsetX, pointerType }) =>
-      this.#point(pointerType === "mouse" ? this.#past?.spans.timeAt(offsetX / slider.clientWidth) : undefined);
-    slider.onpointerleave = () => this.#point(undefined);
+    // The slider's steps serve assistive technology. A pointer chooses the time that the tooltip shows.
+    slider.oninput = () => {
+      if (this.#pointedPlace !== undefined && this.#isDragging) this.#point(this.#pointedPlace);
+      else this.#choose(this.#past?.spans.timeAt(slider.valueAsNumber / STEP_COUNT));
+    };
+    slider.onchange = () => this.#isDragging || this.commit();
+    slider.onpointerdown = (event) => {
+      if (event.button !== 0) return;
+      this.#isDragging = true;
+      this.#point(this.#track.placeOf(event));
+    };
+    slider.onpointermove = (event) => this.#point(this.#track.placeOf(event));
+    slider.onpointerup = ({ pointerType }) => this.#endDrag(pointerType === "mouse" && slider.matches(":hover"));
+    slider.onpointercancel = () => {
+      this.#chosenTime = undefined;
+      this.#endDrag(false);
+    };
+    slider.onpointerleave = () => this.#isDragging || this.#point(undefined);
     this.#live.onclick = () => this.onLive();
     this.speed.onchange = () => this.onSpeed(Number(this.speed.value));
     this.link.onclick = () => this.#copyLink();
@@ -62,23 +87,27 @@ export class SeekBar {
     this.#past = past && !past.spans.isEmpty ? past : undefined;
     this.row.hidden = this.link.hidden = !this.#past;
     this.speed.hidden = past?.position === undefined;
-    this.replay.hidden = !this.#past || this.#past.isLive || this.#past.position !== undefined;
+    const hasProgramme = Boolean(past?.isLive && !past.isOnBackup);
+    this.replay.hidden = this.#past?.spans.programmeStart === undefined || hasProgramme || past?.position !== undefined;
     if (!this.#past) return;
-    const { spans, position, speed, isLive } = this.#past;
+    const { spans, position, now, speed, isLive } = this.#past;
     const time = this.#chosenTime ?? position ?? spans.end, isAtLive = isLive && position === undefined;
     if (this.speed.value !== `${speed}`) this.speed.value = `${speed}`;
     this.#live.hidden = !isLive;
-    this.#live.classList.toggle("on", isAtLive);
+    this.#live.classList.toggle("on", isAtLive && hasProgramme);
     this.#live.title = this.#live.ariaLabel = isAtLive ? "Watching live" : "Go to live (L)";
-    setText(this.#time, timeText(this.#chosenTime ?? this.#pointedTime ?? time));
+    setText(this.#time, timeText(time));
+    const shown = this.#chosenTime ?? position;
+    setText(this.#distance, isLive && shown !== undefined && now !== undefined ? distanceText(now - shown) : "");
     this.slider.valueAsNumber = Math.round(spans.fraction(time) * STEP_COUNT);
     const extent = `recorded from ${timeText(spans.start)}${isLive ? "" : ` to ${timeText(spans.end)}`}`;
     // A screen reader would repeat the time each second while the slider has the focus.
     if (document.activeElement !== this.slider || this.#chosenTime !== undefined) {
       this.slider.ariaValueText = `${isAtLive && this.#chosenTime === undefined ? "Live" : timeText(time)}, ${extent}`;
     }
-    const stops = spans.parts.map(([from, to]) => `#0000 0 ${100 * from}%, #fffb 0 ${100 * to}%`);
-    this.slider.style.setProperty("--recorded", `linear-gradient(90deg, ${stops.join()}, #0000 0)`);
+    this.#track.show(spans, spans.fraction(time));
+    const place = this.#pointedPlace;
+    this.#track.showTooltip(place === undefined ? "" : timeText(spans.timeAt(place)), place ?? 0);
   }
 
   /** @param {string} sentence It is shown for a while. */
@@ -120,10 +149,18 @@ export class SeekBar {
     this.show(this.#past);
   }
 
-  /** @param {number | undefined} time */
-  #point(time) {
-    this.#pointedTime = time;
-    this.show(this.#past);
+  /** @param {number | undefined} place */
+  #point(place) {
+    this.#pointedPlace = place;
+    this.#choose(this.#isDragging && place !== undefined ? this.#past?.spans.timeAt(place) : this.#chosenTime);
+  }
+
+  /** @param {boolean} isHovering The pointer stays on the track. */
+  #endDrag(isHovering) {
+    if (!this.#isDragging) return;
+    this.#isDragging = false;
+    this.commit();
+    if (!isHovering) this.#point(undefined);
   }
 
   async #copyLink() {

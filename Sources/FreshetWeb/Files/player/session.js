@@ -414,7 +414,8 @@ export class Session {
   }
 
   #show() {
-    const { spans, position, speed, isActive: isRewound } = this.#rewind;
+    const { spans, position, time, speed, isActive: isRewound } = this.#rewind;
+    const isLive = this.#status?.state === "live";
     const tracks = this.#rewind.tracks ?? this.#run?.tracks;
     this.#controls.show({
       title: this.#status?.title,
@@ -426,7 +427,7 @@ export class Session {
       needsLogin: this.#needsLogin,
       isSharing: this.#delivery.offersSharing ? this.#consents : undefined,
       quality: this.#plain || isRewound ? undefined : this.#quality,
-      past: spans && { spans, position, speed, isLive: this.#status?.state === "live" },
+      past: spans && { spans, position, now: time, speed, isLive, isOnBackup: this.#status?.backup ?? false },
       sentence: sentence({
         status: this.#status,
         refusal: this.#refusal,
