@@ -146,20 +146,22 @@ step-media() {
 }
 step-media-core() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..10 "${media_seeds[@]}"; }
 step-recording() {
-    Tests/System/Recording/power_cut.py "$release_program" 1 100 && Tests/System/Recording/players.py "$release_program" &&
-        Tests/System/Recording/rewind.py "$release_program"
+    local folder=Tests/System/Recording name
+    $folder/power_cut.py "$release_program" 1 100 && $folder/retention.py "$release_program" 1 200 || return
+    for name in players rewind promises files day; do $folder/$name.py "$release_program" || return; done
 }
 step-recording-core() {
     Tests/System/Recording/power_cut.py "$release_program" 1 10 &&
+        Tests/System/Recording/retention.py "$release_program" 1 16 &&
         Tests/System/Recording/rewind.py "$release_program" a_clip_and_a_replay_have_the_span damage_is_skipped_and_told
 }
 step-protection() {
     local folder=Tests/System/Protection
     $folder/sweep.py "$release_program" 1 1000 && $folder/media.py "$release_program" && $folder/pages.py "$release_program" &&
-        $folder/past.py "$release_program"
+        $folder/past.py "$release_program" 1 200
 }
 step-protection-core() {
-    Tests/System/Protection/sweep.py "$release_program" 1 100 && Tests/System/Protection/past.py "$release_program" seed_{1,2,3}
+    Tests/System/Protection/sweep.py "$release_program" 1 100 && Tests/System/Protection/past.py "$release_program" 1 20
 }
 step-reload() { Tests/System/Reload/sweep.py "$release_program" service channel refusals 1..60; }
 step-reload-core() { Tests/System/Reload/sweep.py "$release_program" listen tls publish.srt udpxy.limit refusals 1..4; }

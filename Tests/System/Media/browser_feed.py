@@ -16,6 +16,8 @@ class BrowserFeed:
         self.runs = []
         self.next_number = 0
         self.has_asked = False
+        # False for a viewer who may not have the start of a run.
+        self.wants_start = True
         self.times = queue.Queue()
         self.is_playing = False
         self.needs_transcoding = False
@@ -55,8 +57,8 @@ class BrowserFeed:
                 self.runs.append((bytearray(), bytearray()))
                 self.next_number = 0
                 self.has_asked = False
-            elif number == self.next_number:
-                self.next_number += 1
+            elif number == self.next_number or self.has_asked and not self.wants_start and self.next_number == 0:
+                self.next_number = number + 1
             else:
                 # A page starts at the newest keyframe, of which this stream brings several at once.
                 if not self.has_asked:

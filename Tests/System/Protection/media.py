@@ -39,6 +39,7 @@ class Audience:
         url = "srt://127.0.0.1:8890?streamid=read:c" + (f":{token}" if token else "")
         live.start("srt-live-transmit", "-q", url, "file://con", output=f"{prefix}-srt")
         self.feed = BrowserFeed("off", self.query)
+        self.feed.wants_start = token in ("", API_TOKEN)
         threading.Thread(target=self.feed.read, daemon=True).start()
 
     def name(self, path):
@@ -60,11 +61,15 @@ class Audience:
                     file.write(self.live.run("curl", "-sf", URL + url).stdout)
                 time.sleep(0.5)
 
-    def join_tree(self):
+    def join_tree(self, token="", publish=lambda: None):
         url = self.live.wait("the tree", lambda: self.live.channel("c").get("join"))
+        url = re.sub(r"&token=[^&]*", "", url) + f"&token={token}" if token else url
         self.live.start(self.live.program, "watch", url, "--stay", output=f"{self.prefix}-tree")
         self.live.start(self.live.program, "watch", url, "--stay", "--quality", "48p", output=f"{self.prefix}-tree-48p")
+        publish()
         self.live.wait("the cache", lambda: self.size("tree") > 50_000)
+        if token:
+            return
         self.live.start(self.live.program, "watch", url, "--from", "start", output=f"{self.prefix}-cache")
 
     def size(self, name):
@@ -112,6 +117,28 @@ def opening_after_a_meeting(live):
     assert all(invited.size(name) > size for name, size in sizes.items()), "an invited viewer was disconnected"
 
 
+def a_new_link_after_a_meeting(live):
+    """Its viewers come between the two meetings, and get only the second."""
+    meeting, talk = live.clip("meeting.flv", "red", 11, TONE), live.clip("talk.flv", "blue", 90)
+    live.serve({"publish": PORTS, "channels": {"c": {"source": "publish", "publish-key": "key"} | OUTPUTS}})
+    publisher = publish(live, meeting)
+    invited = Audience(live, "invited", API_TOKEN)
+    publisher.wait()
+    invited.await_media()
+    segments = list(invited.segments)
+    # A token's time has whole seconds.
+    time.sleep(2)
+    token = live.run(live.program, *"token --service service.json5 --stream c".split()).stdout.decode().strip()
+    assert {live.request(f"{path}?token={token}")[0] for path in segments} == {404}, "a segment of the meeting is served"
+    later = Audience(live, "later", token)
+    live.wait("the end of the meeting", lambda: live.channel("c")["state"] == "waiting")
+    # A tree gives each new member what it has of the last 4 s.
+    time.sleep(3)
+    later.join_tree(token, publish=lambda: publish(live, talk))
+    later.check_is_public()
+    assert "can fetch all that its cache keeps" in (live.folder / "log").read_text()
+
+
 def send(datagrams, seconds, port=5004, host="127.0.0.1"):
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sender:
         start = time.monotonic()
@@ -137,6 +164,22 @@ def opening_while_live(live):
     public = Audience(live, "public")
     public.join_tree()
     public.check_is_public()
+
+
+def opening_while_a_new_source_is_held(live):
+    """A receiver holds the first packets of a source until it has enough of them."""
+    meeting, talk = live.clip("meeting.ts", "red", 1), live.clip("talk.ts", "blue", 30)
+    live.serve({"channels": {"c": {"source": "udp://127.0.0.1:5004", "access": "token"}}})
+    with socket.socket(type=socket.SOCK_DGRAM) as sender:
+        for datagram in datagrams_of(meeting.read_bytes())[:3]:
+            sender.sendto(datagram, ("127.0.0.1", 5004))
+        live.change("c", {"access": "open"})
+        live.start("curl", "-sfN", f"{URL}/c/stream.ts", output="public")
+        for datagram in datagrams_of(talk.read_bytes())[:100]:
+            time.sleep(0.3 if (live.folder / "public").stat().st_size == 0 else 0)
+            sender.sendto(datagram, ("127.0.0.1", 5004))
+    seen = live.wait("the talk", (live.folder / "public").read_bytes)
+    assert meeting.read_bytes()[2632:2820] not in seen
 
 
 def opening_with_another_source(live):
@@ -246,7 +289,7 @@ def check_names_what_needs_a_restart(live):
 
 if __name__ == "__main__":
     sys.exit(main([
-        opening_after_a_meeting, opening_while_live, opening_with_another_source, turning_the_only_output_off_and_on,
-        groups_that_no_setting_names, a_scrambled_source_is_trouble, only_an_unexpected_end_is_trouble,
-        check_names_what_needs_a_restart,
+        opening_after_a_meeting, a_new_link_after_a_meeting, opening_while_live, opening_while_a_new_source_is_held,
+        opening_with_another_source, turning_the_only_output_off_and_on, groups_that_no_setting_names,
+        a_scrambled_source_is_trouble, only_an_unexpected_end_is_trouble, check_names_what_needs_a_restart,
     ]))

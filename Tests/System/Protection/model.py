@@ -70,6 +70,9 @@ class Past:
 
     # A picture reaches the service within so many seconds, and this close to a change it may be withheld.
     DELAY, MARGIN = 0.8, 5
+    # A receiver holds the first packets of a source for up to so long.
+    PROBATION = 2
+    LONGEST_SEGMENT = 20
     # A stream that pauses for so long has ended.
     PAUSE = 3
     # How far back a link that is only for watching live reaches: by HLS, and by the other routes.
@@ -83,8 +86,8 @@ class Past:
         self.hidden_before = 0
         # When the channel was last closed or opened, or its source has stopped or begun.
         self.changed = 0
-        # A token for a site's gateway has whole seconds.
-        self.rounding = 0
+        self.is_gateway = False
+        self.rebuilt_before = 0
 
     def at_gateway(self):
         """The same for a viewer who gets its tokens for the site's gateway now."""
@@ -92,7 +95,7 @@ class Past:
         past.closed = [(0, float("inf"))]
         past.hidden_before = self.hidden_before
         past.changed = self.changed
-        past.rounding = 1
+        past.is_gateway = True
         return past
 
     @property
@@ -117,22 +120,30 @@ class Past:
     def may_see(self, viewer, sent, route, asked):
         """Whether a request for `route` at the time `asked` may deliver the picture of the time `sent`."""
         is_live = route not in ["clip", "replay"]
+        # A link that is only for watching live gets no token with a time for the gateway.
+        hidden_before = 0 if viewer is None and self.is_gateway else self.hidden_before
         if viewer is None and is_live and self.is_closed:
             viewer = asked - (self.HLS_WINDOW if route == "HLS" else self.LIVE_WINDOW)
         needs_token = self.is_closed or self.was_closed(sent)
         if needs_token and viewer is None:
             return False
-        earliest = max(self.hidden_before, viewer if needs_token else 0) - self.DELAY
+        earliest = max(hidden_before, viewer if needs_token else 0) - self.DELAY
+        if earliest < self.source.times[0] + self.PROBATION:
+            return True
         return sent >= (self.live_start(earliest) if is_live else earliest)
 
     def must_see(self, viewer, sent, asked):
         """Whether the recording must have that picture for the viewer, with its keyframe."""
         keyframe = max(each for each in self.source.keyframes if each <= sent)
-        gop = [each for each in self.source.times if keyframe <= each <= sent + 1]
+        gop = [each for each in self.source.times if keyframe <= each <= sent + 2]
         # The last pictures before a pause are complete only when the next ones begin.
-        is_whole = gop[-1] - gop[0] < 3 and gop[-1] > sent + 0.5 and sent < asked - self.MARGIN
+        is_whole = gop[-1] - gop[0] < 4 and gop[-1] > sent + 1.5 and sent < asked - self.MARGIN
         is_recorded = not any(start - self.MARGIN <= sent <= end + self.MARGIN for start, end in self.away)
-        needs_token = self.is_closed or self.was_closed(sent, self.MARGIN)
+        # A rebuilt sidecar has one protection for its whole segment, and leaves out the pauses within that.
+        rebuilt = self.LONGEST_SEGMENT if sent < self.rebuilt_before else 0
+        needs_token = self.is_closed or self.was_closed(sent, self.MARGIN + rebuilt)
         if not is_whole or not is_recorded or keyframe == self.source.keyframes[0] or needs_token and viewer is None:
             return False
-        return keyframe >= max(self.hidden_before + self.rounding, viewer if needs_token else 0) + self.DELAY
+        # A token for a site's gateway has whole seconds.
+        slack = self.DELAY + self.is_gateway + rebuilt
+        return keyframe >= max(self.hidden_before, viewer if needs_token else 0) + slack

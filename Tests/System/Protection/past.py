@@ -177,6 +177,7 @@ class Batch:
         self.await_channels(1)
         for each in self.sequences:
             each.past.away.append((start, time.time()))
+            each.past.rebuilt_before = start if "record" in each.channel else 0
 
     async def play(self, sequence, count):
         try:
@@ -190,6 +191,7 @@ class Batch:
         for each in self.sequences:
             senders.append(asyncio.create_task(each.source.send()))
             await asyncio.sleep(0.01)
+        await asyncio.sleep(model.Past.PROBATION)
         for index, count in enumerate(STEP_COUNTS):
             if index > 0:
                 await asyncio.to_thread(self.crash)

@@ -14,7 +14,6 @@ import random
 import shutil
 import signal
 import socket
-import struct
 import subprocess
 import sys
 import tempfile
@@ -22,6 +21,7 @@ import time
 
 sys.dont_write_bytecode = True
 sys.path.append(str(pathlib.Path(__file__).parent.parent / "Protection"))
+from clocks import Clocks, compile_clocks  # noqa: E402
 from live import Live  # type: ignore[import]  # noqa: E402
 
 HOUR, DAY = 3600, 86_400
@@ -53,6 +53,8 @@ class File:
     seems_older: float = 0
     will_seem_older: float = 0
     may_go: bool = False
+    # A crash may have left it with the file server's time, so its age may count from when the next run finds it.
+    is_undated: bool = False
 
 
 class Sequence:
@@ -62,30 +64,25 @@ class Sequence:
         self.clip = (work / "clip.ts").read_bytes()
         self.disk = live.folder / "disk"
         self.kind = self.chance.choice(["local", "local", "server", "strict server"])
-        self.skipped = self.host_lead = self.stepped = self.run = 0
-        self.server_lead = 0 if self.kind == "local" else self.draw_step()
+        self.stepped = self.run = 0
+        # The run in which the clock was first set back.
+        self.first_set_back = STEP_COUNT + 2
+        server_lead = 0 if self.kind == "local" else self.draw_step()
         self.limit = self.chance.choice([*SOUND, *LIMITS])
         self.is_present = True
         self.pattern = self.chance.choice(["%05d.ts", "%Y-%m-%d/%05d.ts"])
         self.files = {name: {} for name in PORTS}
-        self.steps = [f"a {self.kind} disk that is {self.server_lead} s ahead, with {self.limit}"]
-        self.clocks = live.enter_context(open(live.folder / "clocks", "wb", 0))
-        self.set_clocks()
-        live.environment |= {"LD_PRELOAD": str(work / "clock.so"), "CLOCK_FILE": self.clocks.name,
-                             "CLOCK_ROOT": str(self.disk), "XDG_STATE_HOME": str(self.disk)}
+        self.steps = [f"a {self.kind} disk that is {server_lead} s ahead, with {self.limit}"]
+        self.clocks = Clocks(live, work / "clock.so", server_lead=server_lead, refuses_times=self.kind == "strict server")
+        live.environment["XDG_STATE_HOME"] = str(self.disk)
         self.start()
 
     @property
     def now(self):
-        return time.monotonic() + self.skipped
+        return time.monotonic() + self.clocks.skipped
 
     def draw_step(self):
         return self.chance.choice([-1, 1]) * self.chance.choice([60, 2 * HOUR, 9 * DAY, 400 * DAY])
-
-    def set_clocks(self):
-        server_lead = self.host_lead if self.kind == "local" else self.server_lead
-        fields = struct.pack("4q", self.skipped, self.host_lead, server_lead, self.kind == "strict server")
-        os.pwrite(self.clocks.fileno(), fields, 0)
 
     def settings(self):
         record = {"output": f"{self.disk}/keep/{self.pattern}", "segment": "20s", "keep": self.limit}
@@ -133,6 +130,10 @@ class Sequence:
             self.live.wait(f"segments of {name}", has_recorded)
         self.await_writes()
         self.note_new_files(start)
+        for file in self.all_files():
+            if file.is_undated:
+                file.latest = self.now
+                file.is_undated = False
 
     def await_writes(self):
         """A new size, or a new file, must not be taken for the work of the next step."""
@@ -154,8 +155,7 @@ class Sequence:
     def skip(self, seconds=None):
         seconds = seconds or round(LIMITS[self.limit] * self.chance.choice([0.3, 0.6, 0.9, 1.5]))
         self.steps[-1] += f" {seconds} s"
-        self.skipped += seconds
-        self.set_clocks()
+        self.clocks.skip(seconds)
 
     def step_clock(self):
         if not self.is_present:
@@ -164,11 +164,17 @@ class Sequence:
         step = self.draw_step()
         self.steps[-1] += f" {step} s"
         count = self.log().count("the clock was set")
-        self.host_lead += step
         self.stepped += abs(step)
-        self.set_clocks()
+        self.clocks.set(self.clocks.host_lead + step, self.clocks.server_lead + (step if self.kind == "local" else 0))
+        if step < 0:
+            self.first_set_back = min(self.first_set_back, self.run)
+        # The file that is open gets its time when it is complete, which a crash prevents.
+        newest = self.newest_files()
         for file in self.all_files():
-            file.will_seem_older += max(0, step) if file.run != self.run else 0
+            file.will_seem_older += max(0, step) if file.run != self.run or any(file is each for each in newest) else 0
+            # A process that has begun before the time of a file learns that file's age only from the corrected clock.
+            if self.first_set_back < self.run:
+                file.seems_older = file.will_seem_older
 
         def has_noticed():
             self.check_deletions()
@@ -179,8 +185,7 @@ class Sequence:
     def step_server(self):
         if self.kind == "server":
             self.record()
-            self.server_lead += self.draw_step()
-            self.set_clocks()
+            self.clocks.set(self.clocks.host_lead, self.clocks.server_lead + self.draw_step())
 
     def empty(self):
         for name, files in self.files.items():
@@ -213,17 +218,22 @@ class Sequence:
             self.skip(self.chance.choice([10, HOUR, DAY]))
         for file in self.all_files():
             file.seems_older = file.will_seem_older
+        for file in self.newest_files():
+            file.is_undated = self.kind != "local"
         self.start()
+
+    def newest_files(self):
+        return [files[max(files, key=lambda path: int(path.stem))] for files in self.files.values() if files]
 
     def all_files(self):
         return [file for files in self.files.values() for file in files.values()]
 
-    def check_deletions(self, may_judge=True):
+    def check_deletions(self):
         for name, files in self.files.items():
             present = self.on_disk(name)
             for path, file in list(files.items()):
                 age = self.now - file.earliest
-                file.may_go |= may_judge and age + file.seems_older + TOLERANCE >= file.promise
+                file.may_go |= age + file.seems_older + TOLERANCE >= file.promise
                 if path not in present:
                     assert file.may_go, f"{path} was deleted after {age:.0f} s: {file}"
                     del files[path]
@@ -233,7 +243,7 @@ class Sequence:
         for name, files in self.files.items():
             for path, file in sorted(files.items(), key=lambda each: int(each[0].stem)):
                 is_open = file.run == self.run and self.is_present and int(path.stem) == max(int(each.stem) for each in files)
-                if is_open:
+                if is_open or file.is_undated:
                     file.latest = self.now
                     continue
                 limit = LIMITS[self.limit] if self.is_present else max(SOUND.values())
@@ -264,6 +274,7 @@ class Sequence:
         for file in self.all_files():
             file.promise = min(file.promise, HOUR)
         self.restart()
+        self.record()
         self.skip(HOUR + self.stepped + 100)
         self.check()
 
@@ -286,9 +297,7 @@ def main():
         return run(sys.argv[2], pathlib.Path(sys.argv[3]), int(sys.argv[4]))
     seeds = range(int(sys.argv[2]), int(sys.argv[3]) + 1)
     with tempfile.TemporaryDirectory() as work:
-        source = pathlib.Path(__file__).with_name("clock.c")
-        subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-Werror", "-Wno-nonnull-compare", "-o", f"{work}/clock.so",
-                        source], check=True)
+        compile_clocks(pathlib.Path(work))
         subprocess.run(["ffmpeg", "-nostdin", "-v", "error", *CLIP.split(), f"{work}/clip.ts"], check=True, timeout=120)
         command = ["unshare", "-Urn", sys.executable, "-B", __file__, "--inside", os.path.abspath(sys.argv[1]), work]
         with concurrent.futures.ThreadPoolExecutor(SEQUENCES_PER_CORE * len(os.sched_getaffinity(0))) as pool:

@@ -151,6 +151,7 @@ CHANNEL = [
     Change("a.duration", None, 900, RECORDED),
     Change("a.index", None, "made/index.csv", SEGMENTS),
     Change("a.keep-size", None, "1GB", SEGMENTS),
+    Change("a.segment-align", None, True, SEGMENTS),
     Change("a.segment", None, 600, RECORDED),
     Change("a.mux-rate", None, "3M", SENT),
     Change("a.pace", None, "off", {"a.source": "short.ts", "a.loop": None}),
@@ -198,6 +199,7 @@ CHANNEL = [
     Change("a.record.index", None, "made/index.csv", SEGMENTS),
     Change("a.record.keep", None, "1h", SEGMENTS),
     Change("a.record.keep-size", None, "1GB", SEGMENTS),
+    Change("a.record.segment-align", None, True, SEGMENTS),
     Change("a.record.segment", None, 600, RECORDED),
     Change("a.record.size", None, "48p", RECORDED | {"a.record.transcode": "all"}),
     Change("a.record.streams", None, "v:0", RECORDED),
@@ -211,6 +213,7 @@ UNSEEN = {"a." + name for name in """
     audio-rate backup-after batch bridge cache-size children congestion duration fallback fec format from heal heal-for
     history island latency linger live multicast no-forward pace quality reconnect repair sdp segment serve-rate site
     smoothing speed standby stay timeout transport uplink record.audio-rate record.duration record.format record.segment
+    segment-align record.segment-align
     record.size record.streams record.transcode record.video-rate""".split()}
 # No probe sees these either, and they replace no stage.
 UNSEEN_LIMITS = {"a.http-buffer", "a.rewind-from", "sites.x.uplink"}

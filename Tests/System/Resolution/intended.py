@@ -8,6 +8,8 @@ MOVED = "relay lists and checks the options that it shares with its tree later t
 # A pattern for the subject, one for an entry of its help that has come (+) or gone (-), and the reason.
 HELP = [
     (".*", r"\+ --dry-run ", "--dry-run is new"),
+    (".*", r"\+ --(segment-align|overwrite) ", "a recording has --segment-align, and record has --overwrite"),
+    ("pipelines/record.json5", r"- --format NAME ", "the short help of record's file has one option too many for a screen"),
     (".*", r". dscp=N ", "dscp= also marks NACKs, retransmissions and a tree's traffic"),
     ("send", r". (INPUT|--latency) ", "send's help says that it receives a stream URL"),
     ("relay", rf"\+ (--({TREE_OPTIONS}) |freshet relay .* --name )", "relay has the options of a tree's source"),

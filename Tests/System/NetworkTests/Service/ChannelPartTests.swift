@@ -35,6 +35,7 @@ struct ChannelPartTests {
             [
                 ["record": ""], ["record": "'$dir/rec/%05d.ts'"], ["duration": "900"], ["segment": "600"],
                 ["index": "'$dir/index.csv'"], ["keep": "'1h'"], ["keep-size": "'1GB'"],
+                ["segment-align": "true"],
                 ["rewind": "'1h'"], ["rewind-from": "'2020-01-01T00:00:00Z'"], ["rewind-from": ""],
                 ["ttl": "2"], ["sdp": "'$dir/a.sdp'"], ["fec": "'rlc:10%'"], ["history": "2000"],
                 ["mux-rate": "'600k'"], ["ts-packets": "5"], ["smoothing": "300"], ["smoothing": ""],
