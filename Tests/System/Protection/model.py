@@ -1,5 +1,7 @@
 """Says who may watch and publish, from what the service file has and what the API was told."""
 
+import itertools
+
 SECRETS = ["publish-key", "srt-passphrase", "token"]
 OUTPUTS = ["to", "tree"]
 CLOSING = {"access": "token", "http": False}
@@ -114,7 +116,7 @@ class Past:
         keyframe = max((sent for sent in self.source.keyframes if sent <= earliest), default=earliest)
         times = [sent for sent in self.source.times if sent >= keyframe]
         before = [sent for sent in times if sent < earliest] + [sent for sent in times if sent >= earliest][:1]
-        has_paused = any(second - first > self.PAUSE + self.DELAY for first, second in zip(before, before[1:], strict=False))
+        has_paused = any(second - first > self.PAUSE + self.DELAY for first, second in itertools.pairwise(before))
         return earliest if has_paused or not times or times[-1] < earliest else keyframe
 
     def may_see(self, viewer, sent, route, asked):

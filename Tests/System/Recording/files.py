@@ -112,7 +112,8 @@ def a_bucket_gets_only_finished_files(live):
         mount, journal = live.folder / kind, live.folder / f"{kind}.journal"
         mount.mkdir()
         script = (f"bindfs --no-allow-other -o subtype={kind} disk {kind} && trap 'umount {kind}' EXIT && "
-                  f"DISK_ROOT={mount} DISK_JOURNAL={journal} LD_PRELOAD={library} {live.program} record {GROUP} {kind}/a.ts")
+                  f"DISK_ROOT={mount} DISK_JOURNAL={journal} LD_PRELOAD={library} "
+                  f"{live.program} record {GROUP} {kind}/a.ts")
         (live.folder / "log").write_text("")
         log = receive(live, ["in.ts"], "unshare", "-m", "sh", "-c", script)
         count = sum(line.startswith("sync") and line.endswith("a.ts") for line in journal.read_text().splitlines())

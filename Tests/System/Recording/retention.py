@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the segments of a channel with `keep`, and of one with `rewind`, with a model after each step of seeded sequences.
+"""Compares the segments of `keep` and of `rewind` with a model, after each step of seeded sequences.
 
 The steps record, let time pass, set the clock of the host or of a file server, empty the folders, change the limit, remove
 the channels, and restart the service. Nothing may be deleted before its time, and nothing may stay for ever.
@@ -31,7 +31,7 @@ LIMITS = SOUND | SLIPS
 PORTS = {"keep": 5004, "rewind": 5006}
 STEP_COUNT = 12
 # A sequence mostly waits.
-SEQUENCES_PER_CORE = 16
+SEQUENCES_PER_CORE = 32
 # The times of files have whole seconds, and a file server's clock may be a little off without being corrected.
 TOLERANCE = 3
 # It is longer than any segment.
@@ -241,8 +241,9 @@ class Sequence:
     def overdue(self):
         """The newest file of a channel may still be open."""
         for name, files in self.files.items():
-            for path, file in sorted(files.items(), key=lambda each: int(each[0].stem)):
-                is_open = file.run == self.run and self.is_present and int(path.stem) == max(int(each.stem) for each in files)
+            newest = self.newest_files()
+            for path, file in files.items():
+                is_open = file.run == self.run and self.is_present and any(file is each for each in newest)
                 if is_open or file.is_undated:
                     file.latest = self.now
                     continue
