@@ -64,7 +64,7 @@ final class ChunkJob: RemuxJob, @unchecked Sendable {
             let run = UInt32(truncatingIfNeeded: SystemRandom.next())
             chunks.withLock { $0.begin(run: run, header) }
         case .chunk(let chunk):
-            let arrival = self.output?.arrival
+            let arrival = chunk.arrival ?? self.output?.arrival
             chunks.withLock {
                 $0.append(chunk, now: MonotonicClock.now, mediaArrival: arrival, key: signer.key)
             }

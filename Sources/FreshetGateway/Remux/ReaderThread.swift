@@ -13,7 +13,7 @@ final class ReaderThread: Sendable {
     private typealias Running = (job: RemuxJob, output: LiveOutput?)
 
     /// Players get the last frames before an outage while they still have some to play.
-    private static let stallTimeout = FrameArrivals.pause
+    private static let stallTimeout = ArrivalStamps.pause
     private static let pollInterval = Nanoseconds.milliseconds(100)
     private static let readByteCount = 128 * 188
 
@@ -59,7 +59,7 @@ final class ReaderThread: Sendable {
             // The first jobs begin when the history is read, so that they find the newest keyframe.
             if hasHistory { running += beginAdded() }
             if case .bytes(let count) = outcome {
-                frames.setArrival(cursor.arrival)
+                frames.noteArrival(cursor.arrival, keyframeCount: cursor.startCount)
                 try reader.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
                 stallDeadline = MonotonicClock.now + ReaderThread.stallTimeout
             } else if outcome == .ended {

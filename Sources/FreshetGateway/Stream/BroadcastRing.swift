@@ -5,8 +5,7 @@ internal import FreshetThreads
 
 /// The newest bytes of a stream, once for all its readers, each of whom has a position of its own in it.
 ///
-/// One thread appends, any may read. The writer never waits for a reader: what does not fit any more goes, and
-/// a reader who
+/// One thread appends, any may read. The writer never waits for a reader: what does not fit any more goes, and a reader who
 /// had not come that far goes on at the newest start. One in the middle of a fragment is first given the rest of that.
 /// With a ``BufferPolicy`` it keeps only what a reader has still to read, and what a new one starts with. Memory
 /// becomes resident as that needs it.
@@ -31,6 +30,9 @@ package final class BroadcastRing: @unchecked Sendable {
         /// For a reader of the history: where that ends, and when the last bytes that were read have come.
         fileprivate var historyEnd: Int64 = 0
         fileprivate(set) var arrival = Instant.zero
+        /// For such a reader: how many starts the last read has passed, and the position of the last start so far.
+        fileprivate(set) var startCount = 0
+        fileprivate var lastStart: Int64 = -1
 
         /// A reader that cannot begin between keyframes, such as a remuxer.
         package static var atKeyframe: Cursor { Cursor(needsStart: true) }
@@ -301,6 +303,7 @@ package final class BroadcastRing: @unchecked Sendable {
     }
 
     private func next(_ cursor: inout Cursor, _ buffer: UnsafeMutableRawBufferPointer) -> Outcome {
+        cursor.startCount = 0
         if cursor.position < 0, !enter(&cursor) { return isClosed ? .ended : .nothing }
         if let offset = cursor.headOffset {
             let rest = head[min(offset, head.count)...].prefix(buffer.count)
@@ -324,8 +327,18 @@ package final class BroadcastRing: @unchecked Sendable {
         }
         if count == 0 { return isClosed ? .ended : .nothing }
         store.copy(from: cursor.position, into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<count]))
+        if cursor.wantsHistory { countStarts(&cursor, before: cursor.position + Int64(count)) }
         cursor.position += Int64(count)
         return .bytes(count)
+    }
+
+    /// A start is marked at the tables before its keyframe, which the reader may have had before the mark was made.
+    private func countStarts(_ cursor: inout Cursor, before limit: Int64) {
+        let first = firstMark(atOrAfter: cursor.lastStart < 0 ? cursor.position : cursor.lastStart + 1)
+        for offset in first..<max(first, firstMark(atOrAfter: limit)) where marks[offset].isStart {
+            cursor.startCount += 1
+            cursor.lastStart = marks[offset].position
+        }
     }
 
     /// Tells `cursor` when its next bytes have come, and returns for how many that holds. In the history, the bytes of a
@@ -370,6 +383,7 @@ package final class BroadcastRing: @unchecked Sendable {
         if let mark = newestStart() { target = mark.position } else if case .marks = joints { return false }
         cursor.skippedByteCount += target - cursor.position
         cursor.position = target
+        cursor.lastStart = -1
         return true
     }
 

@@ -1,4 +1,5 @@
 internal import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 
 /// How far back one viewer may reach in a stream's live buffers.
@@ -16,7 +17,7 @@ package struct LiveLimit: Equatable, Sendable {
     package init(times: [Int64]) { self.times = times.filter { $0 > 0 } }
 
     /// The earliest time on the monotonic clock. Who can only watch live reaches back by `window`.
-    func earliest(at now: Instant, window: Nanoseconds = FrameArrivals.pause) -> Instant {
+    func earliest(at now: Instant, window: Nanoseconds = ArrivalStamps.pause) -> Instant {
         let wall = WallClock.milliseconds
         let ages: [Nanoseconds] = times.map { time in
             time <= wall + Self.toleranceMilliseconds ? .milliseconds(max(0, wall - time)) : window

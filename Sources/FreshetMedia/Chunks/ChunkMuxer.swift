@@ -90,6 +90,7 @@ final class ChunkMuxer: FrameWriter {
         }
         if number == videoTrack, let video {
             var chunk = MediaChunk(isKeyframe: isKeyframe, microseconds: time - zero)
+            chunk.arrival = sample.arrival
             chunk.isRecoveryPoint =
                 isKeyframe && tracks[number].codec == AV_CODEC_ID_H264 && !hasIDR(sample.bytes)
             try video.write(sample, in: tracks[number].timeBase)

@@ -1,4 +1,5 @@
 import CFFmpeg
+package import FreshetCore
 
 /// One video frame and the audio up to it, or some audio alone: a CMAF fragment of each track.
 package struct MediaChunk: Sendable {
@@ -10,6 +11,8 @@ package struct MediaChunk: Sendable {
     package var microseconds: Int64
     /// The same time as the source has it, which is equal in all renditions.
     package var sourceMicroseconds: Int64 = 0
+    /// When its picture has reached the channel, unless that was transcoded.
+    package var arrival: Instant?
     /// The fragments; either may be empty.
     package var video: [UInt8], audio: [UInt8]
 

@@ -19,6 +19,10 @@ package final class FrameRing: @unchecked Sendable {
         /// The stream has stalled.
         case stall
         case end
+
+        var isGuessedKeyframe: Bool {
+            if case .guess(let sample, _) = self { sample.isKeyframe } else { false }
+        }
     }
 
     /// An output's position. It holds the frames from there on while it lives.
@@ -64,7 +68,7 @@ package final class FrameRing: @unchecked Sendable {
     private var guessNumber: Int?
     private var cursors: [Cursor] = []
     private var played: Int64 = 0
-    private var arrival = Instant.zero
+    private var stamps = ArrivalStamps()
     private var keepsHistory = true
     private var isClosed = false
 
@@ -77,8 +81,10 @@ package final class FrameRing: @unchecked Sendable {
     /// Says whether the ``history`` is kept, or only the newest GOP.
     package func setKeepsHistory(_ keeps: Bool) { condition.withLock { keepsHistory = keeps } }
 
-    /// The frames that are added from now on have reached the channel at `time`.
-    package func setArrival(_ time: Instant) { condition.withLock { arrival = time } }
+    /// Its reader is given bytes that have reached the channel at `time`, in which so many keyframes begin.
+    package func noteArrival(_ time: Instant, keyframeCount: Int) {
+        condition.withLock { stamps.note(time, keyframeCount: keyframeCount) }
+    }
 
     /// No more frames come.
     package func close() {
@@ -148,7 +154,8 @@ package final class FrameRing: @unchecked Sendable {
     private func append(_ entry: Entry) {
         condition.withLock {
             var entry = entry
-            entry.arrival = arrival
+            entry.arrival = stamps.time(isKeyframe: entry.isStart || entry.item?.isGuessedKeyframe == true)
+            if entry.isStart { stamps.removeKeyframe() }
             if entry.isStart { starts.append((numbers.upperBound, FrameRing.now)) }
             if case .guess = entry.item, let former = exchange(&guessNumber, with: numbers.upperBound) {
                 entries[former]?.item = nil

@@ -24,7 +24,7 @@ struct RetainedFiles {
             guard let modified = file.modificationTime else { continue }
             append(Entry(file: file, written: clock.now, modified: modified, isInFuture: true))
         }
-        readTimes(by: clock)
+        followStep(of: clock, lag: lag)
     }
 
     /// Adds a file that has been completed since the steady time `earliest`.

@@ -39,8 +39,9 @@ package final class RewindRetention: @unchecked Sendable {
         var outcome = Outcome()
         let time = RecordingClock.read().now
         defer { lastTime = time }
-        for path in Glob.paths(matching: Glob.literal(prefix) + "*/*") {
-            let folder = RewindFolder(path: path)
+        let found = Set(Glob.paths(matching: Glob.literal(prefix) + "*/*").map(RewindFolder.init(path:)))
+        // A channel whose folder was deleted makes it again, and its retention goes on.
+        for folder in found.union(former.keys.filter { limits[$0] != nil }) {
             let paths = folder.segmentPaths
             if !paths.isEmpty { outcome.hasSegments = true }
             let own = limits[folder]
@@ -52,7 +53,7 @@ package final class RewindRetention: @unchecked Sendable {
                 state = makeState(of: folder, limits, paths: paths, isOwn: own != nil)
             }
             guard var state = state.take() else { continue }
-            update(&state, of: folder, paths: paths, isOwn: own != nil)
+            update(&state, of: folder, paths: paths, savesAge: own != nil && found.contains(folder))
             states[folder] = state
         }
         while let folder = oldestOnFullDisk {
@@ -82,14 +83,14 @@ package final class RewindRetention: @unchecked Sendable {
             retention: retention)
     }
 
-    private func update(_ state: inout State, of folder: RewindFolder, paths: [String], isOwn: Bool) {
+    private func update(_ state: inout State, of folder: RewindFolder, paths: [String], savesAge: Bool) {
         let known = state.retention.paths
         state.retention.forget(known.subtracting(paths))
         for file in completeFiles(at: paths.filter { !known.contains($0) }) {
             state.retention.add(file, since: lastTime)
         }
         state.retention.apply()
-        guard isOwn else { return }
+        guard savesAge else { return }
         do { try folder.save(age: state.savedAge) } catch {
             if !exchange(&state.hasFailedToSave, with: true) { state.retention.notices.append(error.message) }
         }

@@ -207,8 +207,10 @@ class Sequence:
         self.record()
 
     def remove(self):
+        count = self.log().count("] stopped") + len(PORTS) * self.is_present
         self.is_present = False
         self.reload()
+        self.live.wait("the end of the channels", lambda: self.log().count("] stopped") >= count)
 
     def restart(self):
         self.service.send_signal(self.chance.choice([signal.SIGTERM, signal.SIGKILL]))
