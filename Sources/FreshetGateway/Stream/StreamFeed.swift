@@ -38,6 +38,7 @@ package struct StreamFeed: ~Copyable {
     /// Bytes from the last PAT to here, where nothing but tables and such came since.
     private var tableRunByteCount: Int?
     private var hasStart = false
+    private var date = Instant.zero
 
     /// A feed for a stream whose first packet is `first`, into a new ring with `capacity` and `policy`, or into the ring of
     /// the stream before it, if that was of the same kind.
@@ -58,8 +59,9 @@ package struct StreamFeed: ~Copyable {
         epoch = first.info.epoch
     }
 
-    /// Adds a packet's bytes.
-    package mutating func take(_ packet: borrowing Packet) {
+    /// Adds a packet's bytes, whose frames have the time `date`.
+    package mutating func take(_ packet: borrowing Packet, at date: Instant = MonotonicClock.now) {
+        self.date = date
         guard kind == .transportStream else { return ring.append(packet.unsafeBytes) }
         if packet.info.epoch != epoch {
             epoch = packet.info.epoch
@@ -113,9 +115,8 @@ package struct StreamFeed: ~Copyable {
         hasStart = true
         if let time = cutter.playedMicroseconds { gops = (gops.last, time - gops.start, time) }
         ring.setHead(cutter.tables)
-        let now = MonotonicClock.now
-        ring.noteFrame(at: now)
-        ring.mark(back: tableRunByteCount ?? 0, isStart: true, needsHead: tableRunByteCount == nil, at: now)
+        ring.noteFrame(at: date)
+        ring.mark(back: tableRunByteCount ?? 0, isStart: true, needsHead: tableRunByteCount == nil, at: date)
     }
 
     /// Watches the counters, and whether tables stand right here.
@@ -124,7 +125,7 @@ package struct StreamFeed: ~Copyable {
         guard let packet = TSPacket(parsing: span) else { return }
         if case .gap(let count) = continuity.check(packet) { missingCount += count }
         if packet.flags.contains(.startsUnit), PESHeader(leniently: packet, bytes: span) != nil {
-            ring.noteFrame(at: MonotonicClock.now)
+            ring.noteFrame(at: date)
         }
         if packet.pid == TSPacket.programAssociationPID, packet.flags.contains(.startsUnit) {
             tableRunByteCount = StreamFeed.size

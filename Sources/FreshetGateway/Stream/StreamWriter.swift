@@ -1,4 +1,5 @@
 package import FreshetCore
+internal import FreshetMedia
 internal import FreshetNet
 internal import Synchronization
 
@@ -6,6 +7,7 @@ internal import Synchronization
 package struct StreamWriter: ~Copyable {
     private let board: StreamBoard
     private var feed: StreamFeed?
+    private var dates = PacketDates()
     /// The second that is being measured, and the mean rate in kilobits a second.
     private var second: (start: Instant, byteCount: Int)?
     private var kilobits = 0
@@ -22,12 +24,11 @@ package struct StreamWriter: ~Copyable {
     package mutating func write(_ input: inout PacketBatch, context: inout StageContext) {
         while let packet = input.popFirst() {
             if feed == nil { feed = board.feed(first: packet) }
+            let arrival = packet.info.liveArrival(isReceived: context.shared.isReceivedLive, now: context.now)
             if board.isWithholding.load(ordering: .relaxed) {
-                let arrival =
-                    packet.info.liveArrival(isReceived: context.shared.isReceivedLive, now: context.now)
                 board.endWithholding(ifBefore: arrival, now: context.now)
             }
-            feed?.take(packet)
+            feed?.take(packet, at: dates.date(arrival: arrival, epoch: packet.info.epoch, now: context.now))
             context.counters.add(.packetsIn)
             context.counters.add(.bytesIn, packet.byteCount)
         }

@@ -20,6 +20,9 @@ struct SidecarRecorder {
     /// When the present packet has reached the channel, and the earliest of its entry.
     private var arrival = Instant.zero
     private var earliestArrival = Instant.distantFuture
+    private var dates = PacketDates()
+    /// How many milliseconds ago the present packet has its date.
+    private var age: Int64 = 0
 
     /// A recorder for `index`. Unless it `writesSidecars`, it only marks each complete segment.
     init(for index: RewindIndex, writesSidecars: Bool, rule: FileRule) {
@@ -42,6 +45,7 @@ struct SidecarRecorder {
     /// The next TS packets are those of `packet`.
     mutating func begin(_ packet: borrowing Packet, now: Instant) {
         arrival = packet.info.liveArrival(isReceived: index.isReceivedLive, now: now)
+        age = (now - dates.date(arrival: arrival, epoch: packet.info.epoch, now: now)).count / 1_000_000
         wallTime = WallClock.milliseconds
         guard abs(wallTime - checkTime) >= Self.checkInterval else { return }
         let clock = RecordingClock.read()
@@ -54,7 +58,7 @@ struct SidecarRecorder {
     mutating func take(
         _ packet: UnsafeRawBufferPointer, at offset: Int64, of file: QueuedFile, cutter: StreamCutter
     ) {
-        let time = wallTime - clockOffset + segmentOffset
+        let time = wallTime - age - clockOffset + segmentOffset
         if let entry = builder.take(packet, at: offset, time: time, cutter: cutter) { add(entry, to: file) }
         earliestArrival = min(earliestArrival, arrival)
     }

@@ -130,8 +130,6 @@ class Past:
         if needs_token and viewer is None:
             return False
         earliest = max(hidden_before, viewer if needs_token else 0) - self.DELAY
-        if earliest < self.source.times[0] + self.PROBATION:
-            return True
         return sent >= (self.live_start(earliest) if is_live else earliest)
 
     def must_see(self, viewer, sent, asked):

@@ -47,6 +47,8 @@ class Sequence:
         # Each token, with its earliest time.
         self.viewers = {"": None, API_TOKEN: 0, live_only: None}
         self.steps = []
+        # When the source has last stopped or begun.
+        self.switched = 0
 
     async def change(self, body):
         status, answer = await fetch(PORT, f"/api/channels/{self.name}", "PATCH", body, API_TOKEN)
@@ -56,6 +58,9 @@ class Sequence:
         if self.past.is_closed:
             self.past.closed[-1] = (self.past.closed[-1][0], time.time())
             await self.change({"access": "open"})
+            # Opening restarts a channel whose source is silent, or has not yet passed probation.
+            if not self.source.is_on or time.time() < self.switched + self.past.PROBATION:
+                self.past.away.append((self.past.closed[-1][1], time.time()))
         else:
             await self.change({"access": "token"})
             self.past.closed.append((time.time(), float("inf")))
@@ -73,6 +78,7 @@ class Sequence:
     async def pause(self):
         """Ends a meeting, or begins the next. That may begin between two keyframes."""
         self.source.is_on = not self.source.is_on
+        self.switched = time.time()
         if self.source.is_on and self.chance.random() < 0.7:
             self.source.position += -self.source.position % FRAMES_PER_GOP
         self.past.changed = time.time()
@@ -108,7 +114,7 @@ class Sequence:
         try:
             await self.check_past(viewer, [sent for sent in self.source.times if past.must_see(since, sent, start)])
             if is_admitted and past.is_running(start):
-                await self.check_start(viewer, start)
+                await self.check_start(viewer)
             # The viewer may be waiting for the next meeting.
             if not self.source.is_on and self.chance.random() < 0.3:
                 await self.pause()
@@ -129,13 +135,14 @@ class Sequence:
             assert time.monotonic() < deadline, f"the recording at {viewer.port} lacks {missing}"
             await asyncio.sleep(0.5)
 
-    async def check_start(self, viewer, start):
+    async def check_start(self, viewer):
         """The viewer of a running stream gets it, and does not wait for a keyframe."""
         deadline = time.monotonic() + DEADLINE_SECONDS
         for route in ["stream.ts", "stream.mp4", "feed"]:
-            while not (times := sent_times(viewer.seen[route])):
+            while not (times := sent_times(viewer.seen[route])) or route not in viewer.answered:
                 assert time.monotonic() < deadline, f"{route} at {viewer.port} has no picture"
                 await asyncio.sleep(0.1)
+            start = viewer.answered[route]
             assert times[0] <= start + model.Past.DELAY, f"{route} at {viewer.port} begins at {times[0]}, after {start}"
 
 

@@ -10,10 +10,11 @@ import time
 PLACEHOLDER = b"sent:" + b"x" * 13
 RATE = 5
 FRAMES_PER_GOP = 8
+TRACK_PIDS = (0x100, 0x101)
 
 
 def make_frames(live):
-    """For each picture of five minutes, the TS packets from its first one on."""
+    """For each picture of five minutes, the TS packets from the tables in front of it on."""
     encoder = f"-c:v libx264 -preset ultrafast -g {FRAMES_PER_GOP} -x264-params aud=1 -bsf:v filter_units=remove_types=6"
     video = live.run("ffmpeg", *f"-f lavfi -i color=s=32x32:r={RATE}:d=300 {encoder} -f h264 -".split()).stdout
     sei = b"\0\0\1\x06\x05" + bytes([16 + len(PLACEHOLDER)]) + b"u" * 16 + PLACEHOLDER + b"\x80"
@@ -22,11 +23,16 @@ def make_frames(live):
         f"-r {RATE} -i video.h264 -f lavfi -i anullsrc=r=8000:cl=mono -t 300 -c:v copy -c:a aac -muxdelay 0 "
         "-pes_payload_size 0 -f mpegts -").split()).stdout
     frames = [b""]
+    tables = b""
     for offset in range(0, len(stream), 188):
         packet = stream[offset:offset + 188]
+        if int.from_bytes(packet[1:3]) & 0x1FFF not in TRACK_PIDS:
+            tables += packet
+            continue
         if PLACEHOLDER in packet and PLACEHOLDER in frames[-1]:
             frames.append(b"")
-        frames[-1] += packet
+        frames[-1] += tables + packet
+        tables = b""
     assert len(frames) == 300 * RATE
     return frames
 
@@ -115,6 +121,8 @@ class Viewer:
         self.name = name
         self.query = query
         self.seen = dict.fromkeys(["stream.ts", "stream.mp4", "feed", "HLS", "clip", "replay"], b"")
+        # By when the service has certainly had the request for each live route.
+        self.answered = {}
 
     @contextlib.asynccontextmanager
     async def feed(self):
@@ -127,6 +135,7 @@ class Viewer:
 
     async def read_stream(self, file):
         async with connect(self.port, f"GET /{self.name}/{file}?{self.query} HTTP/1.0") as (status, reader, _):
+            self.answered[file] = time.time()
             while status == 200 and (more := await reader.read(1 << 16)):
                 self.seen[file] += more
 
@@ -134,8 +143,12 @@ class Viewer:
         async with self.feed() as feed:
             if feed:
                 feed.send(type="play")
+                feed.send(type="time", id=1)
                 async for message in feed.messages():
-                    self.seen["feed"] += message if isinstance(message, bytes) else b""
+                    if isinstance(message, bytes):
+                        self.seen["feed"] += message
+                    elif message["type"] == "time":
+                        self.answered["feed"] = time.time()
 
     async def segment_numbers(self):
         return [int(number) for number in re.findall(rb"segment-(\d+)", await self.get("index.m3u8"))]
