@@ -25,6 +25,7 @@ struct RetainedFiles {
             append(Entry(file: file, written: clock.now, modified: modified, isInFuture: true))
         }
         followStep(of: clock, lag: lag)
+        correctOutliers(by: clock)
     }
 
     /// Adds a file that has been completed since the steady time `earliest`.
@@ -59,15 +60,19 @@ struct RetainedFiles {
         return removed
     }
 
-    /// The oldest file, if it was last written more than `age` ago. Its name may have been given to a new file.
+    /// The oldest file, if it was last written more than `age` ago.
     mutating func first(olderThan age: Int64, clock: RecordingClock) -> Entry? {
-        guard var entry = entries.first, clock.now - entry.written > age else { return nil }
-        if let modified = entry.file.modificationTime, modified > entry.modified + RecordingClock.stepLimit {
-            entry.modified = modified
-            entry.written = max(entry.written, clock.steadyTime(of: modified + lag) ?? clock.now)
-            entries[entries.startIndex] = entry
-        }
-        return clock.now - entry.written > age ? entry : nil
+        guard let entry = entries.first, clock.now - entry.written > age else { return nil }
+        followReplacement(at: entries.startIndex, clock: clock)
+        return entries.first.flatMap { clock.now - $0.written > age ? $0 : nil }
+    }
+
+    /// The name of a file may have been given to a new one.
+    private mutating func followReplacement(at index: Int, clock: RecordingClock) {
+        let entry = entries[index]
+        guard let modified = entry.file.modificationTime, modified != entry.modified else { return }
+        entries[index].modified = modified
+        entries[index].written = max(entry.written, clock.steadyTime(of: modified + lag) ?? clock.now)
     }
 
     /// The clock has been set, and the file system's now has this `lag`.
@@ -76,6 +81,21 @@ struct RetainedFiles {
         readTimes(by: clock)
         for index in entries.indices where entries[index].written >= clock.start && !entries[index].isInFuture
         {
+            followReplacement(at: index, clock: clock)
+            saveTime(at: index, clock: clock)
+        }
+    }
+
+    /// A file that was open during a step of the clock, and until a crash, seems older than both of its neighbours. It gets
+    /// the time of the one before it, since files from the future take their age from it.
+    private mutating func correctOutliers(by clock: RecordingClock) {
+        for index in entries.indices.dropFirst() where !entries[index - 1].isInFuture {
+            let previous = entries[index - 1].written
+            let next = index + 1 < entries.endIndex ? entries[index + 1].written : clock.now
+            guard entries[index].written + FileTime.tolerance < min(previous, next), previous <= next else {
+                continue
+            }
+            entries[index].written = previous
             saveTime(at: index, clock: clock)
         }
     }

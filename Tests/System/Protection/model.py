@@ -74,6 +74,8 @@ class Past:
     DELAY, MARGIN = 0.8, 5
     # A receiver holds the first packets of a source for up to so long.
     PROBATION = 2
+    # A source that was held up sends its overdue pictures within so long.
+    BURST = 0.15
     LONGEST_SEGMENT = 20
     # A stream that pauses for so long has ended.
     PAUSE = 3
@@ -114,6 +116,8 @@ class Past:
     def live_start(self, earliest):
         """The keyframe before `earliest`, if the stream has run from there through that time. Otherwise that time."""
         keyframe = max((sent for sent in self.source.keyframes if sent <= earliest), default=earliest)
+        # Keyframes that were sent in one burst may reach the service at the same instant.
+        keyframe = min([keyframe, *(sent for sent in self.source.keyframes if sent > keyframe - self.BURST)])
         times = [sent for sent in self.source.times if sent >= keyframe]
         before = [sent for sent in times if sent < earliest] + [sent for sent in times if sent >= earliest][:1]
         has_paused = any(second - first > self.PAUSE + self.DELAY for first, second in itertools.pairwise(before))

@@ -142,6 +142,26 @@ import Testing
         #expect(left.isEmpty)
     }
 
+    @Test func `a file that has missed a step of the clock does not age the files before it`() throws {
+        let files = [try file("1.ts", age: 10), try file("2.ts", age: 900_000), try file("3.ts", age: 0)]
+        _ = retention(of: files, clock: clock())
+        let setBack = RecordingClock(wall: Int64(now - 7200) * 1000, steady: 0)
+        var next = retention(of: files, clock: setBack)
+        next.apply(clock: setBack)
+        #expect(left == ["1.ts", "2.ts", "3.ts"])
+    }
+
+    @Test func `a new file of the same name and size keeps its own age through a step`() throws {
+        var retention = retention(of: [], clock: clock())
+        retention.add(try file("1.ts", age: 0), clock: clock())
+        try file("1.ts", age: -50)
+        var stepped = clock(after: 60, step: 7200)
+        retention.apply(clock: stepped)
+        stepped.advance(wall: Int64(now + 7320) * 1000, steady: 120_000)
+        retention.apply(clock: stepped)
+        #expect(left == ["1.ts"])
+    }
+
     @Test func `a download keeps its files for an hour`() throws {
         let files = try ["1.ts", "2.ts", "3.ts"].map { try file($0, age: 200) }
         let lock = ReaderLock(path: files[1].path)
