@@ -4,6 +4,8 @@ import Glibc
 
 /// A segment that a crash, a power cut or a full disk has ended, perhaps in the middle of a write or with zeros.
 struct CutShortFile: ~Copyable {
+    private typealias SegmentSize = (sizeField: Range<Int64>, end: Int64)
+
     /// The types of MP4 boxes (ISO/IEC 14496-12), and the IDs of Matroska elements (RFC 9559).
     private static let fileType: UInt32 = 0x6674_7970
     private static let movie: UInt32 = 0x6D6F_6F76
@@ -38,7 +40,12 @@ struct CutShortFile: ~Copyable {
         } else if head.span.bytes.uint32(at: 4) == CutShortFile.fileType {
             whole = endOfFragments(before: end)
         } else if head.span.bytes.uint32(at: 0) == CutShortFile.ebml {
-            whole = endOfClusters(before: end)
+            let found = findClusters(before: end)
+            whole = found.end
+            if whole > 0, let segment = found.segment, segment.end > whole, !clearSize(at: segment.sizeField)
+            {
+                return false
+            }
         } else if end < head.count {
             return false
         }
@@ -84,21 +91,34 @@ struct CutShortFile: ~Copyable {
         }
     }
 
-    private func endOfClusters(before end: Int64) -> Int64 {
+    /// Writes the value for an unknown size (RFC 8794 §6.2), since players report a file that is shorter than it says.
+    private func clearSize(at field: Range<Int64>) -> Bool {
+        var bytes = [UInt8](repeating: 0xFF, count: field.count)
+        bytes[0] >>= field.count - 1
+        return pwrite(descriptor, bytes, bytes.count, off_t(field.lowerBound)) == bytes.count
+    }
+
+    /// Where the last whole element from the first cluster on ends, and what the Segment element says of its own size.
+    private func findClusters(before end: Int64) -> (end: Int64, segment: SegmentSize?) {
         var position: Int64 = 0
         var whole: Int64 = 0
+        var segment: SegmentSize?
         while true {
             let header = read(at: position, count: 17)
             // The leading zeros of an ID or a size tell its length (RFC 8794 §4).
             let idCount = header[0].leadingZeroBitCount + 1
             let sizeCount = header[idCount].leadingZeroBitCount + 1
-            guard idCount <= 4, sizeCount <= 8 else { return whole }
+            guard idCount <= 4, sizeCount <= 8 else { return (whole, segment) }
             let id = header.span.bytes.uint32(at: 0)
             let marked = header[idCount..<idCount + sizeCount].reduce(0 as Int64) { $0 << 8 | Int64($1) }
             position += Int64(idCount + sizeCount)
-            if id == CutShortFile.segment { continue }
-            position += marked & (1 << (7 * sizeCount) - 1)
-            guard position <= end else { return whole }
+            let size = marked & (1 << (7 * sizeCount) - 1)
+            if id == CutShortFile.segment {
+                segment = (sizeField: position - Int64(sizeCount)..<position, end: position + size)
+                continue
+            }
+            position += size
+            guard position <= end else { return (whole, segment) }
             if id == CutShortFile.cluster || whole > 0 { whole = position }
         }
     }

@@ -21,7 +21,13 @@ import Testing
         let path = try clips.write("cut.\(ending)", Array(cut))
         let isWhole = CutShortFile(path: path)?.makeWhole()
         let left = try Clips.read(path)
-        #expect(isWhole == true && whole.starts(with: left) && left.count > whole.count / 3)
+        var expected = whole
+        if ending == "mkv" {
+            let id = try #require(whole.firstRange(of: [0x18, 0x53, 0x80, 0x67]))
+            let unknownSize: [UInt8] = [1] + repeatElement(0xFF, count: 7)
+            expected.replaceSubrange(id.upperBound..<id.upperBound + 8, with: unknownSize)
+        }
+        #expect(isWhole == true && expected.starts(with: left) && left.count > whole.count / 3)
         if ending == "ts" {
             #expect(left.count % 188 == 0)
         } else {
