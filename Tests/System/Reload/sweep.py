@@ -130,7 +130,11 @@ def drawn(seed):
     source = chance.choice([*changes.SOURCES, "file"])
     fitting = [change for change in changes.CHANNEL if change.source in (source, "file") and change.path != "a.pipeline"
                and "a.source" not in {change.path, *change.needs}]
-    picked = chance.sample(changes.SERVICE, chance.randint(1, 4)) + chance.sample(fitting, chance.randint(1, 3))
+    picked = chance.sample(changes.SERVICE, chance.randint(1, 4))
+    # Of two trees with one port, a fresh start runs whichever comes first.
+    if any(change.path == "channels.c" for change in picked):
+        fitting = [change for change in fitting if "a.tree" not in {change.path, *change.needs, *change.beside}]
+    picked += chance.sample(fitting, chance.randint(1, 3))
     if source == "publish":
         picked.insert(0, Change("log", None, None, changes.PORTS))
     return source, picked, [chance.random() < 0.5 for _ in picked]
