@@ -15,7 +15,10 @@ struct RewindMark {
     /// The start of the file at `path`, also if it has grown since it was marked.
     static func start(of path: String) -> Int64? { RewindMark(of: path, byteCount: 0)?.start }
 
-    /// Marks the file at `path`, which has `byteCount` bytes. With 0, the mark tells only its start.
+    /// The channel of the file at `path`, also if it has grown since it was marked.
+    static func channel(of path: String) -> String? { RewindMark(of: path, byteCount: 0)?.channel }
+
+    /// Marks the file at `path`, which has `byteCount` bytes. With 0, the mark tells only its start and its channel.
     func write(to path: String, byteCount: Int64) {
         let text = "\(byteCount) \(start) \(end) \(isOpen ? "open" : "closed") \(channel)"
         setxattr(path, Self.attribute, text, text.utf8.count, 0)

@@ -53,7 +53,8 @@ package final class RewindScanner: @unchecked Sendable {
             index.rule(for: path).allows(path, for: .input)
         else { return [] }
         let (sidecar, mark, isWhole) = inspect(path, status)
-        guard sidecar?.channel ?? mark?.channel ?? index.channel == index.channel else { return [] }
+        let owner = sidecar?.channel ?? RewindMark.channel(of: path)
+        guard owner ?? index.channel == index.channel else { return [] }
         if isWhole || WriterLock.isHeld(path: path) { return sidecar?.entries ?? [] }
         let rebuilt = Sidecar.rebuild(of: path, status: status, mark: mark, channel: index.channel)
         do { _ = try rebuilt.write(beside: path, rule: index.rule(for: path)) } catch {
@@ -96,9 +97,9 @@ package final class RewindScanner: @unchecked Sendable {
             guard let status = stat.of(path), status.modificationMilliseconds >= earliest,
                 recording.fileRule.allows(path, for: .input)
             else { continue }
-            let (sidecar, mark, isWhole) = Self.inspect(path, status)
+            let (sidecar, _, isWhole) = Self.inspect(path, status)
             // Another channel's files may have names that fit this recording too.
-            let owner = sidecar?.channel ?? mark?.channel
+            let owner = sidecar?.channel ?? RewindMark.channel(of: path)
             guard
                 owner.map({ $0 == index.channel }) ?? (listed.contains(path) || WriterLock.isHeld(path: path))
             else { continue }

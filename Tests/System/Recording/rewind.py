@@ -172,6 +172,17 @@ def damage_is_skipped_and_told(live):
     assert whole <= set(sent_times(movie)) and all(decode(live, movie))
 
 
+def a_crash_and_a_lost_sidecar_lose_no_segment(live):
+    settings = {"record": RECORD | {"segment": "1h"}}
+    service = serve(live, **settings)
+    times = record(live, 3, Sender(live)).times
+    service.kill()
+    service.wait()
+    (live.folder / "segments/00001.ts.keyframes").unlink()
+    serve(live, **settings)
+    live.wait("the segment", lambda: set(times[1:3]) <= set(Replay(0, API_TOKEN).read_all()))
+
+
 def an_earlier_recording_can_be_rewound(live):
     """A segment without its mark may be from a time when the channel was closed."""
     settings = {"record": RECORD | {"index": "index.csv"}}
@@ -237,6 +248,6 @@ def limits_give_503(live):
 if __name__ == "__main__":
     sys.exit(main([
         a_clip_and_a_replay_have_the_span, outages_and_track_changes, a_short_gap_is_left_out_of_a_clip,
-        a_slate_is_recorded_too, bad_times_get_an_answer, damage_is_skipped_and_told, an_earlier_recording_can_be_rewound,
-        old_segments_expire, limits_give_503,
+        a_slate_is_recorded_too, bad_times_get_an_answer, damage_is_skipped_and_told,
+        a_crash_and_a_lost_sidecar_lose_no_segment, an_earlier_recording_can_be_rewound, old_segments_expire, limits_give_503,
     ]))
