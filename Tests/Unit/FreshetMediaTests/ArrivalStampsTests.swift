@@ -15,9 +15,17 @@ import Testing
 
     @Test mutating func `frames of a running stream have the time of the last bytes`() {
         stamps.note(second(100), keyframeCount: 1)
-        stamps.note(second(101), keyframeCount: 0)
+        let last = second(100) + .milliseconds(80)
+        stamps.note(last, keyframeCount: 0)
         let times = [true, false].map { next(isKeyframe: $0) }
-        #expect(times == [second(101), second(101)])
+        #expect(times == [last, last])
+    }
+
+    @Test mutating func `a keyframe that was held through a short gap keeps its time`() {
+        stamps.note(second(100), keyframeCount: 1)
+        stamps.note(second(102), keyframeCount: 1)
+        let times = [true, false, true].map { next(isKeyframe: $0) }
+        #expect(times == [second(100), second(102), second(102)])
     }
 
     @Test mutating func `frames that were held through a pause keep a time from before it`() {
