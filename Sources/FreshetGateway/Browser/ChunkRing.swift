@@ -131,13 +131,21 @@ struct ChunkRing {
         guard !cursor.isParked, let grant = cursor.grant, let number = number(for: &moved, now: now) else {
             return nil
         }
-        guard entries[number - firstNumber].mediaArrival >= earliest else {
+        let entry = entries[number - firstNumber]
+        guard entry.mediaArrival >= earliest else {
             // The client's place is kept while its limit is not known.
             if earliest == .distantFuture { return nil }
-            cursor.number = nil
-            return number == newestKeyframe ? nil : next(&cursor, since: earliest, now: now)
+            if let newestKeyframe, newestKeyframe > number {
+                cursor.number = nil
+            } else if entry.hasVideo || entry.isKeyframe {
+                return nil
+            } else {
+                // Audio from before a pause may follow the first keyframe after it.
+                cursor.number = number + 1
+            }
+            return next(&cursor, since: earliest, now: now)
         }
-        let arrival = entries[number - firstNumber].arrival
+        let arrival = entry.arrival
         if let limit = grant.ageLimit, now - arrival > limit {
             // The client waits for a keyframe that is new enough.
             if let newestKeyframe, newestKeyframe > number { cursor.number = nil }
@@ -148,7 +156,7 @@ struct ChunkRing {
         if cursor.hold > .zero, now - arrival < cursor.hold { return nil }
         cursor.chunkArrival = arrival
         (cursor.number, cursor.hold) = (number + 1, .zero)
-        return entries[number - firstNumber].message
+        return entry.message
     }
 
     /// False before the run's first chunk.

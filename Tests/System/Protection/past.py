@@ -110,6 +110,7 @@ class Sequence:
                 forbidden = [sent for sent in sent_times(data) if not past.may_see(since, sent, route, start)]
                 assert is_admitted or not data, f"{route} plays without a token"
                 assert not forbidden, f"{route} at {viewer.port} for {since} at {start:.1f} has {forbidden}"
+            assert not viewer.has_repeated, f"the feed at {viewer.port} repeats a chunk"
 
         try:
             await self.check_past(viewer, [sent for sent in self.source.times if past.must_see(since, sent, start)])

@@ -123,6 +123,7 @@ class Viewer:
         self.seen = dict.fromkeys(["stream.ts", "stream.mp4", "feed", "HLS", "clip", "replay"], b"")
         # By when the service has certainly had the request for each live route.
         self.answered = {}
+        self.has_repeated = False
 
     @contextlib.asynccontextmanager
     async def feed(self):
@@ -144,8 +145,14 @@ class Viewer:
             if feed:
                 feed.send(type="play")
                 feed.send(type="time", id=1)
+                chunks = set()
                 async for message in feed.messages():
                     if isinstance(message, bytes):
+                        # A chunk has its run and its number.
+                        if message[0] == 1 and message in chunks:
+                            self.has_repeated = True
+                            return
+                        chunks.add(message)
                         self.seen["feed"] += message
                     elif message["type"] == "time":
                         self.answered["feed"] = time.time()

@@ -25,12 +25,28 @@ import Testing
     }
 
     /// The numbers of the chunks that `cursor` gets; -1 for a run's description, -2 for its initialisation.
-    private func read(_ cursor: inout ChunkRing.Cursor) -> [Int] {
+    private func read(_ cursor: inout ChunkRing.Cursor, since earliest: Instant = .zero) -> [Int] {
         var numbers: [Int] = []
-        while let message = ring.next(&cursor, now: now) {
+        while numbers.count < 100_000, let message = ring.next(&cursor, since: earliest, now: now) {
             numbers.append(message.isText ? -1 : message.bytes[0] == 2 ? -2 : Int(message.bytes[9]))
         }
         return numbers
+    }
+
+    @Test(arguments: [false, true])
+    mutating func `a chunk from before the earliest time is left out and nothing is repeated`(hasVideo: Bool)
+    {
+        let earliest = Instant.zero + .seconds(1)
+        func chunk(isKeyframe: Bool = false, hasVideo: Bool = true) -> MediaChunk {
+            MediaChunk(isKeyframe: isKeyframe, microseconds: 0, video: hasVideo ? [0] : [])
+        }
+        ring.append(chunk(isKeyframe: true), now: now, mediaArrival: earliest)
+        ring.append(chunk(hasVideo: hasVideo), now: now, mediaArrival: .zero)
+        ring.append(chunk(), now: now, mediaArrival: earliest)
+        var cursor = ChunkRing.Cursor()
+        #expect(read(&cursor, since: earliest) == [-1, -2, 0] + (hasVideo ? [] : [2]))
+        ring.append(chunk(isKeyframe: true), now: now, mediaArrival: earliest)
+        #expect(read(&cursor, since: earliest) == [3])
     }
 
     @Test(arguments: [0, (1 << 33) * 100 / 9 as Int64])
