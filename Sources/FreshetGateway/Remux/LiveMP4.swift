@@ -13,6 +13,7 @@ final class LiveMP4: RemuxJob, @unchecked Sendable {
     let ring: BroadcastRing
     let signal = StreamSignal(.stream)
     private let boxes: MP4Boxes
+    private let arrivals = FragmentArrivals()
     private let notices: StreamNotices
 
     /// A remuxer of the stream of `board`, which is in `source`.
@@ -27,7 +28,9 @@ final class LiveMP4: RemuxJob, @unchecked Sendable {
     }
 
     override func makeOutput(of frames: FrameRing) throws(StageError) -> LiveOutput {
-        try .mp4(of: frames, write: write) { [notices] in notices.post("stream.mp4: \($0)") }
+        try .mp4(of: frames, arrivals: arrivals, write: write) { [notices] in
+            notices.post("stream.mp4: \($0)")
+        }
     }
 
     override func finish() {
@@ -43,7 +46,8 @@ final class LiveMP4: RemuxJob, @unchecked Sendable {
                 ring.setHead(header)
             case .fragment(let fragment, let isStart):
                 ring.mark(
-                    isStart: isStart, needsHead: true, at: MonotonicClock.now, arrival: output?.endPiece())
+                    isStart: isStart, needsHead: true, at: MonotonicClock.now,
+                    arrival: arrivals.take(isStart: isStart))
                 fragment.withUnsafeBytes { ring.append($0) }
                 signal.raise()
             }

@@ -5,8 +5,6 @@ package import FreshetCore
 package final class LiveOutput {
     /// True once it transcodes, which takes too long for a thread that outputs share.
     package private(set) var needsThread = false
-    /// When the first frame of the present piece has reached the channel.
-    private var pieceArrival: Instant?
     private let transcodes: (MediaFormat) -> Bool
     private let ring: FrameRing
     private let cursor: FrameRing.Cursor
@@ -42,9 +40,6 @@ package final class LiveOutput {
 
     /// When the frame that was written last has reached the channel.
     package var arrival: Instant { cursor.arrival }
-
-    /// Its writer delivers a piece, such as a fragment. Returns when the first frame of that has reached the channel.
-    package func endPiece() -> Instant { exchange(&pieceArrival, with: arrival) ?? arrival }
 
     /// What a call of ``writeNext(waiting:)`` came to.
     package enum Progress { case written, idle, ended }
@@ -89,7 +84,6 @@ package final class LiveOutput {
     }
 
     private func write(_ sample: Sample, of next: MediaFormat) throws(StageError) -> Bool {
-        pieceArrival = pieceArrival ?? arrival
         if cursor.hasSkipped, !hasReportedSkip {
             hasReportedSkip = true
             _ = try writer.take(.notice("this machine is too slow for it, so frames are left out"))

@@ -4,10 +4,12 @@ package import FreshetCore
 extension LiveOutput {
     /// An output of fragmented MP4. `write` takes its bytes, cut anywhere, and returns false when it wants no more.
     package static func mp4(
-        of ring: FrameRing, write: @escaping (UnsafeRawBufferPointer) -> Bool,
+        of ring: FrameRing, arrivals: FragmentArrivals = FragmentArrivals(),
+        write: @escaping (UnsafeRawBufferPointer) -> Bool,
         report: @escaping (String) -> Void
     ) throws(StageError) -> LiveOutput {
-        let remuxer = MP4Remuxer(try FFmpeg.load(), into: ForwardedBytes(write), report: report)
+        let remuxer = MP4Remuxer(
+            try FFmpeg.load(), into: ForwardedBytes(write), arrivals: arrivals, report: report)
         let transcoder = Transcoder(
             .audioIfNeeded, for: .fragmentedMP4, into: InterleavingWriter(into: remuxer))
         return LiveOutput(of: ring, into: KeyframeGate(into: transcoder, keepsStoppedVideo: true)) {
@@ -21,13 +23,18 @@ extension LiveOutput {
 private final class MP4Remuxer: FrameWriter {
     private let ffmpeg: FFmpeg
     private let output: ForwardedBytes
+    private let arrivals: FragmentArrivals
     private let report: (String) -> Void
     private var format: MediaFormat?
     private var muxer: MediaMuxer?
 
-    init(_ ffmpeg: FFmpeg, into output: ForwardedBytes, report: @escaping (String) -> Void) {
+    init(
+        _ ffmpeg: FFmpeg, into output: ForwardedBytes, arrivals: FragmentArrivals,
+        report: @escaping (String) -> Void
+    ) {
         self.ffmpeg = ffmpeg
         self.output = output
+        self.arrivals = arrivals
         self.report = report
     }
 
@@ -43,6 +50,10 @@ private final class MP4Remuxer: FrameWriter {
         case .frame(let sample):
             if muxer == nil, sample.track == 0, sample.isKeyframe, let format {
                 muxer = try open(format, at: format.tracks[0].microseconds(sample.packet.pointee.dts))
+            }
+            if muxer != nil, let arrival = sample.arrival {
+                let isVideo = format?.tracks[sample.track].isVideo == true
+                arrivals.note(arrival, isVideoKeyframe: isVideo && sample.isKeyframe)
             }
             do throws(StageError) { try muxer?.write(sample) } catch {
                 if !output.isUnwanted { throw error }

@@ -44,6 +44,31 @@ import Testing
         #expect(try Probe.frameCount("v", [remux(Array(stream.dropFirst(188 * 50))).path]) == 50)
     }
 
+    @Test func `a fragment has the arrival of its keyframe, however long that waits for the audio`() throws {
+        let sources = "-f lavfi -i testsrc2=s=160x120:r=25:d=3 -f lavfi -i sine=r=48000:d=3"
+        let stream = try Clips.read(try clips.make("a.ts", "\(sources) \(Clips.h264) -g 5 -bf 0 -c:a aac"))
+        let bench = try LiveBench()
+        let arrivals = FragmentArrivals()
+        var keyframes: [Instant?] = []
+        var fragments: [Instant?] = []
+        bench.watch { if $0.track.isVideo, $0.sample.isKeyframe { keyframes.append($0.sample.arrival) } }
+        let output = try LiveOutput.mp4(of: bench.ring, arrivals: arrivals) { bytes in
+            for _ in Array(bytes).ranges(of: Array("mdat".utf8)) {
+                fragments.append(arrivals.take(isStart: true))
+            }
+            return true
+        } report: { _ in
+        }
+        bench.outputs.append(output)
+        var now = Instant.zero
+        try bench.play(stream) { _ in
+            now = now + .milliseconds(1)
+            bench.ring.noteArrival(now, keyframeCount: 0)
+        }
+        try bench.finish()
+        #expect(keyframes.count == 15 && fragments == keyframes)
+    }
+
     @Test(arguments: [256, 512])
     func `a source that comes back with the same coding goes on`(pid: Int) throws {
         let first = try clip()
