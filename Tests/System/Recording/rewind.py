@@ -249,5 +249,6 @@ if __name__ == "__main__":
     sys.exit(main([
         a_clip_and_a_replay_have_the_span, outages_and_track_changes, a_short_gap_is_left_out_of_a_clip,
         a_slate_is_recorded_too, bad_times_get_an_answer, damage_is_skipped_and_told,
-        a_crash_and_a_lost_sidecar_lose_no_segment, an_earlier_recording_can_be_rewound, old_segments_expire, limits_give_503,
+        a_crash_and_a_lost_sidecar_lose_no_segment, an_earlier_recording_can_be_rewound, old_segments_expire,
+        limits_give_503,
     ]))
