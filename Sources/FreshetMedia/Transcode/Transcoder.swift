@@ -168,6 +168,7 @@ final class Transcoder: FrameWriter {
         if endsEncoder { try job.encoder.finish(ready: &ready) }
         if !isIntact { try report("\(job.source.name) frames that cannot be decoded are left out") }
         if let notice = job.encoder.notice { try report(notice) }
+        for encoded in ready { encoded.arrival = sample?.arrival }
         try give(&ready, of: job.encoder, track: track)
     }
 

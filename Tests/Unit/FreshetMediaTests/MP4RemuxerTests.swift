@@ -46,7 +46,21 @@ import Testing
 
     @Test func `a fragment has the arrival of its keyframe, however long that waits for the audio`() throws {
         let sources = "-f lavfi -i testsrc2=s=160x120:r=25:d=3 -f lavfi -i sine=r=48000:d=3"
-        let stream = try Clips.read(try clips.make("a.ts", "\(sources) \(Clips.h264) -g 5 -bf 0 -c:a aac"))
+        let clip = try clips.make("a.ts", "\(sources) \(Clips.h264) -g 5 -bf 0 -c:a aac")
+        let (keyframes, fragments) = try arrivals(of: Clips.read(clip))
+        #expect(keyframes.count == 15 && fragments == keyframes)
+    }
+
+    @Test(arguments: ["aac", "s302m -strict -2 -ac 2"])
+    func `fragments of audio alone have rising arrivals, also if it is transcoded`(codec: String) throws {
+        let clip = try clips.make("a.ts", "-f lavfi -i sine=r=48000:d=6 -c:a \(codec)")
+        let fragments = try arrivals(of: Clips.read(clip)).fragments.compactMap { $0 }
+        #expect(fragments.count > 2 && !fragments.contains(.zero))
+        #expect(fragments == fragments.sorted() && fragments.first != fragments.last)
+    }
+
+    /// When the video's keyframes of `stream` have come, and the time that each fragment gets.
+    private func arrivals(of stream: [UInt8]) throws -> (keyframes: [Instant?], fragments: [Instant?]) {
         let bench = try LiveBench()
         let arrivals = FragmentArrivals()
         var keyframes: [Instant?] = []
@@ -66,7 +80,7 @@ import Testing
             bench.ring.noteArrival(now, keyframeCount: 0)
         }
         try bench.finish()
-        #expect(keyframes.count == 15 && fragments == keyframes)
+        return (keyframes, fragments)
     }
 
     @Test(arguments: [256, 512])
