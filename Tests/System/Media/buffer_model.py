@@ -1,4 +1,4 @@
-"""A model of a decoder's buffers: nothing may come late, too early, or in a burst that its frames do not need.
+"""A model of a decoder's buffers: nothing may come late, too early, in a needless burst, or with no space for it.
 
 Bytes arrive evenly between two PCRs (ISO/IEC 13818-1 §2.4.2.2). Times are in seconds, and rates in bytes a second."""
 
@@ -24,6 +24,12 @@ FRAME_TIME_LIMIT = 0.68
 PEAK_SPAN = 0.1
 PEAK_FACTOR = 1.3
 SPARE_PACKET_COUNT = 6
+# The bytes that a decoder holds of MPEG audio and stereo AAC, of other AAC, of AC-3 and of DTS; and those in front of
+# the buffer that MPEG-2 video states (ISO/IEC 13818-1 §2.4.2.3, ETSI TS 101 154 §4.1.8.20).
+AUDIO_BUFFERS = {"stereo": 3584, "surround": 8976, "ac3": 5696, "dts": 9088}
+MULTIPLEX_BUFFER = 10000
+# The share of the time for which a buffer may hold more: the packets between two PCRs are only about evenly spread.
+OVERFLOW_LIMIT = 0.03
 
 
 @dataclasses.dataclass
@@ -35,6 +41,21 @@ class Frame:
     first: int
     last: int = 0
     size: int = 0
+    # The index of each packet, with the size of its payload; and the size of the decoder's buffer, if the frame shows it.
+    pieces: list[tuple[int, int]] = dataclasses.field(default_factory=list)
+    buffer_size: int | None = None
+
+
+def buffer_size(pes):
+    data = pes[9 + pes[8] :].ljust(12, b"\0")
+    if pes[3] >> 4 == 14:
+        fields = int.from_bytes(data[8:12], "big")
+        is_stated = data.startswith(b"\0\0\1\xb3") and fields >> 14 != 0x3FFFF
+        return (fields >> 3 & 1023) * 2048 + MULTIPLEX_BUFFER if is_stated else None
+    if data[0] == 255 and data[1] >= 224:
+        is_surround = data[1] & 6 == 0 and int.from_bytes(data[2:4], "big") >> 6 & 7 not in (1, 2)
+        return AUDIO_BUFFERS["surround" if is_surround else "stereo"]
+    return AUDIO_BUFFERS.get({b"\x0b\x77": "ac3", b"\x7f\xfe": "dts"}.get(data[:2]))
 
 
 class Arrivals:
@@ -71,9 +92,11 @@ class Arrivals:
         payload = transport.payload(packet)
         if (due := transport.decoding_time(packet)) is not None:
             self.tracks.setdefault(pid, []).append(Frame(payload[3] >> 4 == 14, self.seconds(due), index))
+            self.tracks[pid][-1].buffer_size = buffer_size(payload)
         if payload and pid in self.tracks:
             self.tracks[pid][-1].last = index
             self.tracks[pid][-1].size += PACKET_SIZE
+            self.tracks[pid][-1].pieces.append((index, len(payload)))
 
     def frames(self, is_video):
         return [frame for track in self.tracks.values() for frame in track if frame.is_video == is_video]
@@ -156,9 +179,26 @@ def faults(stream, limits):
             yield f"{len(delays)} PES packets of {kind} are late, by up to {1000 * max(delays):.1f} ms"
         if (lead := arrivals.longest_lead(kind == "video")) > lead_limit + CLOCK_INTERVAL + ROUNDING:
             yield f"{kind} is too early: it leads by {1000 * lead:.0f} ms, and the limit is {1000 * lead_limit:.0f} ms"
+    # A live source's frames cannot wait, and a PES packet of another muxer may be larger than any buffer.
+    if limits.is_remuxed and limits.window < math.inf:
+        yield from overflows(arrivals)
     # Only video is smoothed.
     if limits.is_remuxed and 0 < limits.window < math.inf and arrivals.frames(is_video=True):
         yield from burst_faults(arrivals, limits.window)
+
+
+def overflows(arrivals):
+    """Sentences on the tracks whose frames do not fit their decoder's buffer."""
+    for pid, frames in arrivals.tracks.items():
+        size = max((frame.buffer_size or 0 for frame in frames), default=0)
+        changes = [(arrivals.time(index), count) for frame in frames for index, count in frame.pieces]
+        changes += [(frame.due, -sum(count for _, count in frame.pieces)) for frame in frames]
+        changes.sort()
+        levels = list(itertools.accumulate(count for _, count in changes))
+        spans = zip(levels, itertools.pairwise(time for time, _ in changes), strict=False)
+        overflow = sum(end - start for level, (start, end) in spans if level > size)
+        if size and overflow > OVERFLOW_LIMIT * (changes[-1][0] - changes[0][0]):
+            yield f"PID {pid:#x} has up to {max(levels)} bytes in a buffer of {size}, which overflows for {overflow:.2f} s"
 
 
 def burst_faults(arrivals, window):

@@ -11,6 +11,7 @@ import group
 import repacking
 import transport
 from comparison import Expectation, differences, remove_repetition
+from excuses import Excuses
 from recipe import TRANSPORT_STREAMS, WINDOWS
 
 
@@ -26,8 +27,7 @@ class Checks:
         self.source = decoding.read(path)
         self.all_tracks = list(range(len(recipe.sounds)))
         self.is_late = bool(recipe.late_sound or recipe.late_video or recipe.sound_lag)
-        # True if the program has dropped frames of the rendition, which then cannot be compared.
-        self.skips_renditions = False
+        self.excuses = Excuses()
         # What a stream that begins in its middle must have: pictures and sound from these times on.
         self.joined = {}
         # The checksums of the pictures in the group's stream, which outputs that copy the video must keep.
@@ -70,11 +70,11 @@ class Checks:
     def open_gop_count(self):
         return 0 if self.recipe.video == "h264" else self.recipe.b_frames
 
-    def has_told(self, name, pattern):
-        return re.search(pattern, self.processes.log(name)) is not None
+    def is_excused(self, command, excuse):
+        return self.excuses.grant(excuse, self.processes.log(command))
 
     def compare(self, name, parts, tracks, **allowances):
-        shows_hidden = bool(self.recipe.trim) and self.has_told("group-send", "edit list hides")
+        shows_hidden = bool(self.recipe.trim) and self.is_excused("group-send", "hidden pictures are shown")
         expected = Expectation(tracks, may_show_hidden=shows_hidden, open_gop_count=self.open_gop_count, **allowances)
         for sentence in differences(parts, self.source, expected):
             yield name, sentence
@@ -98,7 +98,7 @@ class Checks:
         limits = buffer_model.Limits(is_remuxed=self.recipe.container not in TRANSPORT_STREAMS)
         if self.recipe.way in ("file", "http"):
             limits.window = WINDOWS[self.recipe.smoothing]
-        if self.recipe.way == "rtmp" and self.is_late and self.has_told("group-send", "after they are due"):
+        if self.recipe.way == "rtmp" and self.is_late and self.is_excused("group-send", "frames of a late track are late"):
             limits.may_video_be_late = True
             limits.may_audio_be_late = True
         if not limits.is_remuxed:
@@ -136,9 +136,9 @@ class Checks:
         for ending in group.CONTAINERS[1:]:
             name = f"{stem}-{ending}"
             paths = sorted(self.folder.glob(f"{stem}*.{ending}"), key=lambda path: path.stem)
-            restarts = self.is_late and self.has_told(name, "track begins.*continues in")
+            restarts = self.is_late and self.is_excused(name, "a recording restarts for a late track")
             parts = [decoding.read(path) for path in paths]
-            if self.has_told(name, "the keyframe is shown from the start"):
+            if self.is_excused(name, "a recording moves its first keyframe"):
                 self.restore_first_time(next(part.pictures for part in parts if part.pictures))
             yield from self.compare(name, parts, self.all_tracks, has_languages=True, may_restart=restarts, **self.joined)
             videos = [path for path, part in zip(paths, parts, strict=True) if part.pictures]
@@ -159,13 +159,13 @@ class Checks:
         live = {"start": times[0], "end": times[-2 - self.recipe.b_frames]} if times else {}
         live |= self.joined
         # An audio encoder starts again at a change of the tracks. Smoothed video is ahead, so that may be within a beep.
-        has_change = self.is_late or self.has_told("serve", "push: .*video resumes")
-        cut_count = int(has_change and self.has_told("serve", "push: .*transcoding .*audio"))
+        has_change = self.is_late or self.is_excused("serve", "a push has paused its video")
+        cut_count = int(has_change and self.is_excused("serve", "a push restarts its audio encoder"))
         yield from self.compare("RTMP", [self.read("rtmp.flv")], main, cut_count=cut_count, **live)
-        if self.is_late and self.has_told("serve", "audio begins.*from the next keyframe"):
+        if self.is_late and self.is_excused("serve", "late audio waits for a keyframe"):
             live["sound_start"] = self.source.tracks[0].beeps[0][0] + max(0, self.recipe.sound_lag) + self.longest_gop + 1
         yield from self.of_hls(main, live)
-        is_ended = self.is_late and self.has_told("serve", "stream.mp4: .*track begins.*must connect again")
+        is_ended = self.is_late and self.is_excused("serve", "stream.mp4 ends for a late track")
         yield from self.compare("stream.mp4", [self.read("stream.mp4")], main, may_lose_at_restart=is_ended, **live)
         yield from self.of_browser_feed(runs, main, live)
         if times:
@@ -182,7 +182,7 @@ class Checks:
 
     def of_hls(self, main, live):
         path = self.folder / "hls.ts"
-        if self.is_smoothed_stream and self.is_late and self.has_told("serve", "HLS: .*video begins"):
+        if self.is_smoothed_stream and self.is_late and self.is_excused("serve", "HLS restarts for late video"):
             # HLS starts again after the audio that it has, so the sound before its discontinuity is at other times.
             stream = path.read_bytes()
             packets = transport.packets(stream)
@@ -204,12 +204,12 @@ class Checks:
             (self.folder / f"audio{number}.mp4").write_bytes(audio)
             parts.append(self.read(f"video{number}.mp4"))
             parts[-1].tracks = self.read(f"audio{number}.mp4").tracks
-        restarts = (self.is_late or self.recipe.video_pause > 5) and self.has_told(
-            "serve", "the page: .*(begins|has stopped)"
+        restarts = (self.is_late or self.recipe.video_pause > 5) and self.is_excused(
+            "serve", "the page restarts for a track"
         )
-        if self.is_smoothed_stream and self.is_late and self.has_told("serve", "the page: .*video begins"):
+        if self.is_smoothed_stream and self.is_late and self.is_excused("serve", "the page restarts for late video"):
             live = self.after_late_start(live)
-        if self.recipe.habits and self.has_told("serve", "the page: .*starts again at the last keyframe"):
+        if self.recipe.habits and self.is_excused("serve", "the page repeats a GOP"):
             restarts = True
             for part, following in zip(parts, parts[1:], strict=False):
                 remove_repetition(part, following, self.source)
@@ -240,12 +240,15 @@ class Checks:
             # It is measured from the first keyframe after the tables, and after an absent program was awaited.
             delay = habits.table_interval * bool(habits.start) + 1.5 * bool(habits.absent_program)
             latest += (delay + self.longest_gop) * bool(delay)
-        if latest < min(start, live["end"]) and not self.has_told("serve", "rendition .* is left out while"):
-            yield "rendition", "it begins too late"
-        if self.has_told("serve", "too slow to encode"):
-            self.skips_renditions = True
-            return
         if not reading.pictures:
+            if latest < live["end"]:
+                yield "rendition", "it is empty"
+            else:
+                self.excuses.used.add("an input ends before its rendition begins")
+            return
+        if latest < min(start, live["end"]) and not self.is_excused("serve", "a rendition begins late"):
+            yield "rendition", "it begins too late"
+        if self.is_excused("serve", "a rendition is too slow to compare"):
             return
         ahead = max(0, -self.recipe.sound_lag) + self.is_smoothed_stream
         yield from self.compare(

@@ -8,13 +8,10 @@ import subprocess
 import channel
 import group
 import repacking
+from excuses import Excuses
 from recipe import Recipe
 
 ENDINGS = (".ts", ".m2ts", ".mp4", ".mov", ".mkv", ".webm", ".flv")
-# What the program says of an output whose pictures are not the input's, and of pictures that are missing.
-TRANSCODING = r"transcoding .*video"
-DAMAGE = r"damaged|ends inside a packet"
-RESTART = r"starts again at the last keyframe"
 
 
 def pictures(path):
@@ -44,6 +41,7 @@ class FileChecks:
         self.path = self.folder / f"in{path.suffix}"
         self.path.symlink_to(path)
         self.source = pictures(self.path)
+        self.excuses = Excuses()
 
     def faults(self):
         """Yields the name of an output and a sentence for each fault."""
@@ -82,17 +80,21 @@ class FileChecks:
     def compare(self, name, paths, log):
         log += self.processes.log("group-send")
         found = [picture for path in paths for picture in pictures(path)]
-        if re.search(TRANSCODING, log):
-            if len(found) < len(self.source) - bool(re.search(DAMAGE, log)):
+        is_damaged = self.excuses.grant("the input is damaged", log)
+        if not found:
+            yield name, "it has no pictures"
+            return
+        if self.excuses.grant("video is transcoded", log):
+            if len(found) < len(self.source) - is_damaged:
                 yield name, f"it has {len(found)} transcoded pictures of {len(self.source)}"
             return
         missing = collections.Counter(self.source) - collections.Counter(found)
         wrong = set(found) - set(self.source)
         # The last picture of a file that is cut short is not whole, and neither is the last one before a restart.
-        if re.search(DAMAGE, log):
+        if is_damaged:
             missing -= collections.Counter(self.source[-1:])
-        excused_count = bool(re.search(DAMAGE, log)) + bool(re.search(RESTART, log))
+        excused_count = is_damaged + self.excuses.grant("an output repeats a GOP", log)
         if missing:
             yield name, f"{missing.total()} of {len(self.source)} pictures are missing or damaged"
-        if len(wrong) > excused_count and "edit list hides" not in log:
+        if len(wrong) > excused_count and not self.excuses.grant("a given file has hidden pictures", log):
             yield name, f"it has {len(wrong)} pictures that the input does not show"

@@ -64,6 +64,16 @@ class BufferModelTests(unittest.TestCase):
         self.expect(stream([frame(0.02, 9) + filling]))
         self.expect(stream([frame(0.019, 9) + filling]), "video are late, by up to 1.0 ms")
 
+    def test_audio_must_fit_its_buffer(self):
+        def overflows(lead):
+            intervals = [frame(lead + STEP * number, 7, AUDIO) for number in range(50)]
+            for packets in intervals:
+                packets[0] = packets[0][:18] + b"\xff\xfd" + packets[0][20:]
+            return list(buffer_model.overflows(Arrivals(stream(intervals))))
+
+        self.assertEqual(overflows(0.1), [])
+        self.assertIn("in a buffer of 3584", overflows(0.14)[0])
+
     def test_a_pcr_after_a_frame_is_no_part_of_it(self):
         self.expect(stream([frame(0.04), [], [], []]))
 

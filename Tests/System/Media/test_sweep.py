@@ -9,7 +9,7 @@ import sweep
 
 class ReportTests(unittest.TestCase):
     def report(self, passed, skipped=0, failed=0):
-        outcomes = ["passed"] * passed + ["skipped"] * skipped + ["failed"] * failed
+        outcomes = [set()] * passed + [{"a rendition is too slow to compare"}] * skipped + [None] * failed
         with contextlib.redirect_stdout(io.StringIO()) as output:
             return sweep.report(dict(enumerate(outcomes, 1))), output.getvalue()
 
@@ -23,5 +23,5 @@ class ReportTests(unittest.TestCase):
         self.assertIn("[19, 20]", output)
 
     def test_more_skipped_comparisons_fail_the_sweep(self):
-        self.assertEqual(self.report(17, skipped=3)[0], 1)
-        self.assertEqual(self.report(0, skipped=1)[0], 1)
+        self.assertEqual(self.report(16, skipped=4)[0], 1)
+        self.assertEqual(self.report(0, skipped=2)[0], 1)
