@@ -12,7 +12,7 @@ declare -A builds_of=(
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
     [recording]=release-build [recording-core]=release-build [protection]=release-build [protection-core]=release-build
-    [reload]=release-build [reload-core]=release-build [debian-build]=release-build
+    [fresh-seeds]=release-build [reload]=release-build [reload-core]=release-build [debian-build]=release-build
     [systemd]="release-build debian-build" [portable]="release-build debian-build"
     [untimed]="system-build release-build" [network]="system-build release-build"
     [network-core]="system-build release-build" [suites]="system-build release-build"
@@ -137,14 +137,26 @@ step-allocations() { .build/release/allocation-check && .build/release/coding-be
 step-package() { scripts/ordinary-host Tests/System/Scripts/package; }
 
 step-sweep() { simulate_seeds 140 10; }
+# Other seeds on each day, which nothing was tuned on. FRESHET_FIRST_SEED repeats a run.
+step-fresh-seeds() {
+    local first=${FRESHET_FIRST_SEED:-$(date -u +%y%j)000} status=0
+    echo "fresh seeds from $first; FRESHET_FIRST_SEED=$first repeats them"
+    scripts/soak fault-sweep --seeds "$first..$((first + 199))" || status=1
+    Tests/System/Office/sweep "$first..$((first + 59))" || status=1
+    scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" "$first..$((first + 99))" || status=1
+    return $status
+}
 step-sweep-core() { simulate_seeds 10 2; }
 step-office() { Tests/System/Office/sweep 1..40 "${office_seeds[@]}"; }
 step-office-core() { Tests/System/Office/sweep 1..10 "${office_seeds[@]}"; }
 step-media() {
-    scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..60 "${media_seeds[@]}" &&
+    scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 0..60 "${media_seeds[@]}" &&
         Tests/System/Media/folder.py "$release_program"
 }
-step-media-core() { scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" 1..10 "${media_seeds[@]}"; }
+step-media-core() {
+    scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" --only outputs 1..10 "${media_seeds[@]}" &&
+        scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" --only players 0..9
+}
 step-recording() {
     local folder=Tests/System/Recording name
     $folder/power_cut.py "$release_program" 1 100 && $folder/retention.py "$release_program" 1 200 || return

@@ -18,6 +18,7 @@ jobs:
         include:
           - { name: system, command: scripts/test --system }
           - { name: releases, command: scripts/test releases }
+          - { name: fresh-seeds, command: scripts/test fresh-seeds }
           - { name: bench, command: scripts/test bench }
     name: ${{ matrix.name }}
     runs-on: ubuntu-24.04

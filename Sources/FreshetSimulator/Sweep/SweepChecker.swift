@@ -32,7 +32,7 @@ final class SweepChecker {
     private var finalCounts: [Int32: Int]?
     private var finalProblem: (invariant: Invariant, host: Int32, detail: String)?
     private var wasSettled = false
-    private var shortage: SweepShortage?
+    private(set) var shortage: SweepShortage?
     private var intervalDeadline = Instant.zero
 
     init(_ plan: SweepPlan, clock: SimulatedTCP) {
@@ -373,14 +373,19 @@ final class SweepChecker {
             SweepShortage.Viewer(
                 host: record.host, branch: record.options.branch,
                 plays: plays(record, in: SweepShortage.interval),
-                isShown: isShownInTrouble(record))
+                isShown: isShownInTrouble(record), isForgotten: isForgotten(record))
         }
         if let (host, detail) = shortage?.note(seen) { fail(.capacity, host, detail) }
     }
 
     private func isShownInTrouble(_ record: ViewerRecord) -> Bool {
         guard let member = record.member, let stream = coordinator?.stream else { return false }
-        return stream.coordinator.record(of: member) == nil || stream.coordinator.isStarved(member)
-            || stream.coordinator.isCongested(member) || stream.coordinator.isDamaged(member)
+        return stream.coordinator.isStarved(member) || stream.coordinator.isCongested(member)
+            || stream.coordinator.isDamaged(member)
+    }
+
+    private func isForgotten(_ record: ViewerRecord) -> Bool {
+        guard let member = record.member, let stream = coordinator?.stream else { return false }
+        return stream.coordinator.record(of: member) == nil
     }
 }

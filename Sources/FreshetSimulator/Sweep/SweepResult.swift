@@ -30,6 +30,11 @@ package struct SweepResult: Sendable {
             ("delivered", "packets delivered", checker.records.reduce(0) { $0 + $1.outputCount }),
             ("lost", "packets counted as lost", checker.lostCount),
             ("overload", "longest overload of an uplink, ms", checker.uplinks.longestOverloadCount * 500),
+            ("excusedOverloads", "excused: overloads of over 8 s", checker.uplinks.excusedCount),
+            (
+                "excusedViewers", "excused: viewers without a record",
+                checker.shortage?.excusedHosts.count ?? 0
+            ),
             ("pauses", "pauses", count("pausing for")),
             ("switches", "changes of rendition", count("changing from")),
             ("toCache", "changes to a cache", count("following a peer's cache")),

@@ -8,8 +8,10 @@ struct SweepShortage {
         let host: Int32
         let branch: Int?
         let plays: Bool
-        /// The coordinator shows it as starved, congested or damaged, or it has left the tree.
+        /// The coordinator shows it as starved, congested or damaged.
         let isShown: Bool
+        /// The coordinator has no record of it, as of a member that has left the tree.
+        var isForgotten = false
     }
 
     static let interval = Nanoseconds.seconds(2)
@@ -22,6 +24,10 @@ struct SweepShortage {
     private let servableCount: Int
     private var playingCounts: [Int] = []
     private var unshownCounts: [Int32: Int] = [:]
+    /// The same, but with the intervals in which the viewer was forgotten.
+    private var untoldCounts: [Int32: Int] = [:]
+    /// The viewers that have passed only because the coordinator had no record of them.
+    private(set) var excusedHosts: Set<Int32> = []
 
     /// `nil` if the links of `plan` can serve all its sites.
     init?(_ plan: SweepPlan) {
@@ -34,7 +40,10 @@ struct SweepShortage {
     /// Takes the end of an interval. Returns what is wrong, and with which host.
     mutating func note(_ viewers: [Viewer]) -> (host: Int32, detail: String)? {
         for viewer in viewers {
-            let count = viewer.plays || viewer.isShown ? 0 : unshownCounts[viewer.host, default: 0] + 1
+            let isUntold = !viewer.plays && !viewer.isShown
+            untoldCounts[viewer.host] = isUntold ? untoldCounts[viewer.host, default: 0] + 1 : 0
+            if untoldCounts[viewer.host, default: 0] > Self.unshownLimit { excusedHosts.insert(viewer.host) }
+            let count = isUntold && !viewer.isForgotten ? unshownCounts[viewer.host, default: 0] + 1 : 0
             unshownCounts[viewer.host] = count
             if count > Self.unshownLimit {
                 return (viewer.host, "it does not play, and the coordinator does not show that")

@@ -28,6 +28,8 @@ struct SweepUplinks {
     /// For each site, for how many inspections it has been overloaded; and the most that any site has been.
     private var overloadCounts: [Int]
     private(set) var longestOverloadCount = 0
+    /// How many overloads have lasted longer than any but one that waits for the circuit breaker may.
+    private(set) var excusedCount = 0
     /// For each site, for how many inspections in a row it has been sent the stream.
     private var fedCounts: [Int]
     /// The links cannot serve all sites, so one may get the stream and its history at any time.
@@ -68,6 +70,7 @@ struct SweepUplinks {
         let offered = counts[site].suffix(2).reduce(0) { $0 + $1.all }
         let isOverloaded = offered * 100 > percent * Self.packetsPerWindow * 2 / Self.windowCount
         overloadCounts[site] = isOverloaded ? overloadCounts[site] + 1 : 0
+        if overloadCounts[site] == Self.overloadLimit + 1 { excusedCount += 1 }
         longestOverloadCount = max(longestOverloadCount, overloadCounts[site])
         return overloadCounts[site]
     }

@@ -1,4 +1,5 @@
 // What must hold in an office soon after each fault.
+import { excuse, NO_PICTURE } from "./excuses.js";
 import { time } from "./time.js";
 
 /** All must hold for so many seconds, in which a page plays for this share at least. */
@@ -123,7 +124,7 @@ export async function recovery(office, limits, { needsSource = false } = {}) {
  */
 export async function expectSteady(office, seconds) {
   const { played } = sample(office);
-  const { sharing, alone } = partition(office);
+  const { sharing, alone, slowCount } = partition(office);
   const expected = expectedAlone(office);
   await time.pass(seconds);
   const stood = (tab) => seconds - (tab.video.playedTime - played.get(tab));
@@ -133,6 +134,7 @@ export async function expectSteady(office, seconds) {
   const steady = alone.filter(isSteady);
   if (steady.length < expected) throw new Error(`${steady.length} pages go on playing alone, not ${expected}`);
   if (sharing.length + steady.length === 0 && alone.length > 0) throw new Error("no page plays");
+  if (sharing.length + alone.length === 0 && slowCount > 0) excuse(NO_PICTURE, office.plan.seed);
 }
 
 /**

@@ -1,5 +1,6 @@
 // The office sweep: the viewer's page and the gateway's decisions behind a thin uplink, in virtual time.
 import { allowance, expectReplays, expectSteady, recovery } from "./checks.js";
+import { excuse, ONE_SHARE, reportExcuses, VARIATIONS } from "./excuses.js";
 import { NodeProcess } from "./node.js";
 import { Office, PAGE_SIZE } from "./office.js";
 import { drawPlan, FAULTS, LINK_SIZE, REWINDS, RUN_SIZE } from "./plan.js";
@@ -25,8 +26,9 @@ const replayCounts = [];
 const percent = (share) => `${(100 * share).toFixed(2)} %`;
 const mean = (runs, index, kind) => runs.reduce((sum, each) => sum + each[index][kind], 0) / runs.length;
 
+const lesserShares = (runs) => ["moving", "steady"].filter((kind) => mean(runs, 0, kind) < mean(runs, 1, kind) - TOLERANCE);
 /** Pictures that stutter move for a large part of the time, and steadiness can turn on one freeze. So both must be less. */
-const isWorse = (runs) => ["moving", "steady"].every((kind) => mean(runs, 0, kind) < mean(runs, 1, kind) - TOLERANCE);
+const isWorse = (runs) => lesserShares(runs).length === 2;
 
 function comparison(runs) {
   const shares = (index) => `${percent(mean(runs, index, "moving"))} (steadily ${percent(mean(runs, index, "steady"))})`;
@@ -105,6 +107,7 @@ async function compare(office) {
   const ends = await runFaults(office);
   const runs = [[viewing.playedShares(), await repeatFaults(plan, ends, false)]];
   shares.push(runs[0]);
+  if (lesserShares(runs).length === 1) excuse(ONE_SHARE, plan.seed);
   if (!isWorse(runs)) return;
   for (let variation = 1; variation < VARIATION_COUNT; variation++) {
     const varied = { ...plan, variation };
@@ -112,6 +115,7 @@ async function compare(office) {
   }
   const verdict = comparison(runs);
   if (isWorse(runs)) throw new Error(verdict);
+  excuse(VARIATIONS, plan.seed);
   console.log(`seed ${plan.seed}: ${comparison(runs.slice(0, 1))}; in ${VARIATION_COUNT} variations, ${verdict}`);
 }
 
@@ -174,5 +178,6 @@ for (const [fault, times] of Object.entries(recoveries).sort()) {
 }
 console.log(`replays run in ${replayCounts.filter(Boolean).length} of ${replayCounts.length} offices whose viewers rewind`);
 if (shares.length > 0) console.log(comparison(shares));
+const hasFewExcuses = reportExcuses(seeds.length);
 console.log(`office sweep: ${passedCount} of ${seeds.length} seeds passed`);
-Deno.exit(passedCount > 0 && passedCount === seeds.length ? 0 : 1);
+Deno.exit(passedCount > 0 && passedCount === seeds.length && hasFewExcuses ? 0 : 1);

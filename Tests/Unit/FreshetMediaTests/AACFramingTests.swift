@@ -56,7 +56,8 @@ import Testing
         let out = clips.path("out.mp4")
         try Bench().record(Array(stream.dropFirst(stream.count / 188 / 3 * 188)), .copying(to: out))
         #expect(try Probe.lines(out, "stream=channels", streams: "a") == ["6"])
-        #expect(try Probe.frameCount("a", [out]) > 40)
+        // Two thirds of 94 frames.
+        #expect(try Probe.frameCount("a", [out]) > 60)
     }
 
     @Test(arguments: ["adts", "latm"]) func `a stream that is joined in mid-frame is recorded`(
