@@ -28,6 +28,8 @@ struct ProgramState {
 
     /// That of the first video; the null PID without one.
     private(set) var videoPID = TSPacket.nullPID
+    /// True when that is MPEG-1 or MPEG-2 video.
+    private(set) var isMPEGVideo = false
     /// When its current frame is decoded, as a media time.
     private(set) var frameTime: Int64?
     private(set) var reader = ProgramReader()
@@ -93,18 +95,23 @@ struct ProgramState {
         var next = exchange(&listed, with: [])
         defer { listed = next }
         let formerClock = clockPID
+        var isMPEG = false
         reader.take(packet, bytes: bytes) { map in
             var video: UInt16?
             next.removeAll(keepingCapacity: true)
             var streams = map.streams
             while let stream = streams.next() {
-                if stream.isVideo, video == nil { video = stream.pid }
+                if stream.isVideo, video == nil {
+                    video = stream.pid
+                    isMPEG = stream.isMPEGVideo
+                }
                 next.append(Track(pid: stream.pid, streamType: stream.streamType))
             }
             found = (video ?? TSPacket.nullPID, map.clockPID ?? formerClock)
         }
         guard let found, next != tracks || found.clock != clockPID else { return nil }
         videoPID = found.video
+        isMPEGVideo = isMPEG
         clockPID = found.clock
         swap(&tracks, &next)
         // Packets of the former PCR PID may have PCRs, which would not be restamped any more.

@@ -37,6 +37,7 @@ struct SmoothingBuffer: ~Copyable {
     /// How long the last frame may wait without any delay of the stream's clock.
     private(set) var slack: Int64 = 0
     private var program: ProgramState
+    private var audio = AudioTiming()
     private var isRemuxed = false
     /// When the last packet of video came.
     private var videoEnd: Int64 = 0
@@ -106,13 +107,16 @@ struct SmoothingBuffer: ~Copyable {
             videoRate.add(1, at: end)
             video.appendTable(bytes, step: step, earliest: end - window, deadline: end)
         } else if packet.pid == program.videoPID {
-            if packet.flags.contains(.startsUnit) { videoRate.beginFrame(at: end) }
+            if packet.flags.contains(.startsUnit) { beginFrame(packet, bytes: bytes) }
             appendVideo(packet, bytes: bytes, step: step)
         } else {
             // Between two PCRs the place of a packet says little, so audio with a short lead or none goes by its timestamp.
             if packet.flags.contains(.startsUnit) {
                 let decodingTime = program.decodingTime(of: packet, bytes: bytes, near: end)
-                let shift = decodingTime.map { $0 - SmoothingLimits.audioLead - end } ?? 0
+                var shift: Int64 = 0
+                if let decodingTime {
+                    shift = decodingTime - audio.lead(of: packet, bytes: bytes, decodedAt: decodingTime) - end
+                }
                 let tolerance = 2 * SmoothingLimits.interval
                 let isNear = (-SmoothingLimits.longestLead...tolerance).contains(shift)
                 audioShift = isNear ? max(shift, -max(tolerance, advanceLimit)) : 0
@@ -124,6 +128,16 @@ struct SmoothingBuffer: ~Copyable {
             others.append(bytes, step: step, at: end + audioShift)
             lastCounts[Int(packet.pid)] = others.addedCount
         }
+    }
+
+    private mutating func beginFrame(_ packet: TSPacket, bytes: RawSpan) {
+        videoRate.beginFrame(at: end)
+        guard program.isMPEGVideo else { return video.setDecoderBufferSize(nil) }
+        let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
+        guard let start = PESHeader(parsing: payload)?.headerByteCount, start < payload.byteCount,
+            let size = DecoderBufferSize.ofMPEGVideo(beginningWith: payload.extracting(droppingFirst: start))
+        else { return }
+        video.setDecoderBufferSize(size)
     }
 
     private mutating func appendVideo(_ packet: TSPacket, bytes: RawSpan, step: UInt8) {

@@ -7,7 +7,7 @@ enum SmoothingLimits {
     static let interval = 40 * millisecond
     /// How long before its DTS a frame is planned to be whole.
     static let margin = 60 * millisecond
-    /// How long before its DTS an audio frame is planned to begin.
+    /// How long before its DTS an audio frame is planned to begin, if a decoder's buffer holds that much.
     static let audioLead = 100 * millisecond
     /// No byte may stay in a decoder's buffers for over a second (ISO/IEC 13818-1 §2.4.2.6).
     static let longestLead = 1000 * millisecond - interval

@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 
 /// Says how many packets to send by when, for frames that each have an earliest time and a deadline.
 ///
@@ -12,6 +13,8 @@ import FreshetCore
 ///          │ ────┘__╱─────┘
 ///          └────────────────── time
 /// ```
+///
+/// A decoder's buffer whose size is known is a second upper bound. The deadlines go before it.
 ///
 /// Times are ticks of 27 MHz, and rates are packets per tick.
 struct SmoothingSchedule: ~Copyable {
@@ -27,8 +30,11 @@ struct SmoothingSchedule: ~Copyable {
         var packetCount: Double
     }
 
+    private static let payloadByteCount = TSPacket.byteCount - 4
+
     /// The frames in their order. Neither of their times may fall from one frame to the next.
     var frames: FixedRing<Frame>
+    var decoder = DecoderBuffer()
 
     init(capacity: Int) { frames = FixedRing(capacity: capacity) }
 
@@ -36,7 +42,15 @@ struct SmoothingSchedule: ~Copyable {
     func dueCount(by time: Int64) -> Int { packetCount { $0.deadline <= time } }
 
     /// The packets that may have been sent before `time`.
-    func releasedCount(before time: Int64) -> Int { packetCount { $0.earliest < time } }
+    func releasedCount(before time: Int64) -> Int {
+        let count = packetCount { $0.earliest < time }
+        guard var free = decoder.freeByteCount else { return count }
+        for index in 0..<decoder.frames.count {
+            guard decoder.frames[index].time <= time else { break }
+            free += decoder.frames[index].byteCount
+        }
+        return min(count, max(0, free) / SmoothingSchedule.payloadByteCount)
+    }
 
     /// The packets of the first `frameCount` frames.
     func packetCount(ofFirst frameCount: Int) -> Int {
@@ -72,11 +86,21 @@ struct SmoothingSchedule: ~Copyable {
         var upper: (point: Point?, rate: Double) = (nil, .infinity)
         var due = (index: 0, packetCount: 0)
         var released = (index: 0, packetCount: 0)
+        var decoded = (
+            index: decoder.size == nil ? decoder.frames.count : 0, free: decoder.freeByteCount ?? 0
+        )
         while due.index < frames.count {
-            let isRelease =
-                released.index < frames.count && frames[released.index].earliest <= frames[due.index].deadline
+            let releaseTime = released.index < frames.count ? frames[released.index].earliest : .max
+            let decodingTime =
+                decoded.index < decoder.frames.count ? decoder.frames[decoded.index].time : .max
+            let isUpper = min(releaseTime, decodingTime) <= frames[due.index].deadline
             let point: Point
-            if isRelease {
+            if isUpper, decodingTime < releaseTime {
+                let count = max(due.packetCount, decoded.free / SmoothingSchedule.payloadByteCount)
+                point = Point(time: decodingTime, packetCount: max(origin.packetCount, Double(count)))
+                decoded.free += decoder.frames[decoded.index].byteCount
+                decoded.index += 1
+            } else if isUpper {
                 let count = max(origin.packetCount, Double(released.packetCount))
                 point = Point(time: frames[released.index].earliest, packetCount: count)
                 released.packetCount += frames[released.index].packetCount
@@ -88,7 +112,7 @@ struct SmoothingSchedule: ~Copyable {
             }
             guard point.time > origin.time else { continue }
             let rate = (point.packetCount - origin.packetCount) / Double(point.time - origin.time)
-            if isRelease {
+            if isUpper {
                 if rate < lower.rate { return lower.point }
                 if rate <= upper.rate { upper = (point, rate) }
             } else {

@@ -57,6 +57,9 @@ struct VideoQueue: ~Copyable {
         if !isOpen { close() }
     }
 
+    /// The video from here on is for a decoder's buffer of `size` bytes; `nil` where that is not known.
+    mutating func setDecoderBufferSize(_ size: Int?) { schedule.decoder.resize(to: size) }
+
     /// Adds a packet of the video.
     mutating func appendVideo(
         _ packet: TSPacket, bytes: RawSpan, step: UInt8, earliest: Int64, deadline: Int64
@@ -79,6 +82,11 @@ struct VideoQueue: ~Copyable {
         }
         let last = units.count - 1
         payload.append(bytes.extracting(packet.payloadOffset..<TSPacket.byteCount))
+        // Packets may be sent from the start of the interval in whose end there is space for them.
+        if startsFrame {
+            schedule.decoder.beginFrame(at: deadline + SmoothingLimits.margin + SmoothingLimits.interval)
+        }
+        schedule.decoder.extendFrame(by: packet.payloadByteCount)
         units[last].byteCount? += packet.payloadByteCount
         if units[last].startsFrame || last > 0 {
             schedule.frames[last].deadline = max(schedule.frames[last].deadline, deadline)
@@ -174,6 +182,8 @@ struct VideoQueue: ~Copyable {
         }
         payload.withFirst(count) { datagram.append($0) }
         payload.removeFirst(count)
+        schedule.decoder.noteSent(count)
+        schedule.decoder.advance(to: time)
         hasReservedReference = false
         units[0] = Unit(pid: unit.pid, byteCount: byteCount - count)
         if unit.startsFrame {

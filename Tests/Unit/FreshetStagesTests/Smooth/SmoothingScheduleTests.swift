@@ -1,4 +1,5 @@
 import FreshetCore
+import FreshetWire
 import Testing
 
 @testable import FreshetStages
@@ -64,5 +65,24 @@ import Testing
         #expect(schedule.lateness(atRate: 1.5, from: 0, limit: 1000) == 0)
         #expect(schedule.lateness(atRate: 1, from: 0, limit: 1000) == 100)
         #expect(schedule.lateness(atRate: 0, from: 0, limit: 1000) == 1000)
+    }
+
+    @Test(arguments: 1...100 as ClosedRange<UInt64>)
+    func `the path overflows a decoder's buffer only to meet a deadline`(seed: UInt64) {
+        let frames = draw(seed: seed)
+        var schedule = schedule(frames)
+        for frame in frames {
+            schedule.decoder.beginFrame(at: frame.deadline + 50)
+            schedule.decoder.extendFrame(by: 184 * frame.packetCount)
+        }
+        schedule.decoder.resize(to: 184 * 200)
+        func count(dueBy time: Int64) -> Int {
+            frames.filter { $0.deadline <= time }.map(\.packetCount).reduce(0, +)
+        }
+        for time in frames.map({ $0.deadline + 50 }) {
+            let sent = schedule.shortestPath(from: 0, to: time)
+            #expect(sent >= Double(count(dueBy: time)) - 1e-6)
+            #expect(sent <= Double(max(count(dueBy: time), 200 + count(dueBy: time - 51))) + 1e-6)
+        }
     }
 }
