@@ -38,6 +38,7 @@ let package = Package(
             linkerSettings: [.unsafeFlags(["-Xlinker", "--export-dynamic-symbol=srt_cleanup"])]),
         .target(name: "CTLS", dependencies: ["CLoader"], path: "Sources/System/CTLS"),
         .target(name: "CHTTP", dependencies: ["CLoader"], path: "Sources/System/CHTTP"),
+        .target(name: "CHEIF", dependencies: ["CLoader"], path: "Sources/System/CHEIF"),
         .target(name: "CISAL", dependencies: ["CLoader"], path: "Sources/System/CISAL"),
         .target(name: "CCurl", dependencies: ["CLoader"], path: "Sources/System/CCurl"),
         .target(name: "CSodium", dependencies: ["CLoader"], path: "Sources/System/CSodium"),
@@ -85,7 +86,7 @@ let package = Package(
             swiftSettings: common),
         .target(
             name: "FreshetMedia",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CLinux"],
+            dependencies: ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CHEIF", "CLinux"],
             swiftSettings: common),
 
         // The pure modules on virtual links in virtual time. A seed decides the whole run.

@@ -18,7 +18,7 @@ struct PipelineRun {
         engineOptions.reportsStatus = options.showsStatus
         let engine = try Engine(pipeline, options: engineOptions)
         // After the engine: the statistics file is checked against the stages' files.
-        var reporter = try Reporter(options: options)
+        var reporter = try Reporter(options: options, describesInput: pipeline.name == "send")
         try engine.watch(signals.number)
         try signals.listen()
         var failure: PipelineError?
@@ -28,7 +28,7 @@ struct PipelineRun {
                 reporter.tick(engine)
             }
         } catch { failure = error }
-        reporter.finish(engine)
+        reporter.finish(engine, hasFailed: failure != nil)
         if let failure { throw failure }
         return CommandLineTool.Status.done
     }

@@ -14,10 +14,13 @@ struct Reporter {
     private var lines: EventLines
     private var losses = LossLog()
     private var latencyAdvice = LatencyAdvice()
+    /// True until the input has been described, if that is wanted.
+    private var describesInput: Bool
 
     /// Opens what `--stats` names.
-    init(options: RunOptions) throws(PipelineError) {
+    init(options: RunOptions, describesInput: Bool) throws(PipelineError) {
         self.options = options
+        self.describesInput = describesInput && !options.isQuiet
         lines = EventLines(showsStatus: options.showsStatus)
         nextReport = start + .seconds(1)
         last = (start, 0)
@@ -29,6 +32,7 @@ struct Reporter {
 
     /// Called now and then while the pipeline runs.
     mutating func tick(_ engine: Engine) {
+        if describesInput { describeInput(RunTotals(engine.counters())) }
         show(engine.takeEvents())
         let now = MonotonicClock.now
         guard now >= nextReport else { return }
@@ -49,6 +53,16 @@ struct Reporter {
         } else if !options.isQuiet, let line = losses.line(totals.counters, now: now) {
             Terminal.error("freshet: \(line)")
         }
+    }
+
+    /// Waits until the stream is on its way, so that a refusal stays the only line.
+    private mutating func describeInput(_ totals: RunTotals) {
+        guard describesInput, totals.byteCount > 0, let summary = totals.position?.inputSummary else {
+            return
+        }
+        describesInput = false
+        endProgressLine()
+        Terminal.error("freshet: \(summary)")
     }
 
     private mutating func writeStatistics(
@@ -84,11 +98,12 @@ struct Reporter {
     }
 
     /// Called once when the pipeline has ended.
-    mutating func finish(_ engine: Engine) {
+    mutating func finish(_ engine: Engine, hasFailed: Bool) {
         show(engine.takeEvents())
         endProgressLine()
         let stages = engine.counters()
         let totals = RunTotals(stages)
+        if !hasFailed { describeInput(totals) }
         let elapsed = MonotonicClock.now - start
         let rate = Int(Int128(totals.byteCount) * 8_000_000_000 / Int128(max(1, elapsed.count)))
         writeStatistics(totals, elapsed: elapsed, bitRate: rate, isFinal: true)

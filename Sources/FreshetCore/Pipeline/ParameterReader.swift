@@ -11,9 +11,26 @@ public enum ParameterReader {
         _ text: String, as parameter: StageParameter, of owner: String
     ) throws(StageError) -> ParameterValue {
         if let value = value(text, parameter.kind) { return value }
+        if [.duration, .seconds, .latency].contains(parameter.kind), let (larger, smaller) = twoFields(text) {
+            if parameter.isPosition, let value = value("\(larger)m\(smaller)s", parameter.kind) {
+                return value
+            }
+            throw .usage(
+                "\(owner): \(parameter.name) '\(text)' can be minutes and seconds, or hours and minutes; "
+                    + "write \(larger)m\(smaller)s or \(larger)h\(smaller)m")
+        }
         let limit = parameter.kind == .seconds ? "ten years at most" : "a year at most"
         let wanted = isTooLong(text, parameter.kind) ? limit : expectation(parameter.kind)
         throw .usage("\(owner): \(parameter.name) must be \(wanted), not '\(text)'")
+    }
+
+    /// The two numbers of a time such as `12:30` or `0:07.5`.
+    private static func twoFields(_ text: String) -> (larger: UInt16, smaller: Substring)? {
+        let fields = text.split(separator: ":", omittingEmptySubsequences: false)
+        guard fields.count == 2, let larger = UInt16(fields[0]), let smaller = decimal(fields[1], scale: 1),
+            smaller < 60
+        else { return nil }
+        return (larger, fields[1])
     }
 
     /// True when `text`, which was refused, is written as a span is.

@@ -39,6 +39,7 @@ package final class PlayoutPosition: Sendable {
     private static let blockedTimeout = Nanoseconds.seconds(5)
 
     private let state = Mutex(State())
+    private let summary = Mutex<(@Sendable () -> String)?>(nil)
     /// The pacer's speed, rounded up; 0 without a pacer.
     private let speed = Atomic<Int64>(0)
     private let firstTicks = Atomic<Int64>(.min)
@@ -47,6 +48,14 @@ package final class PlayoutPosition: Sendable {
 
     /// The position of a run that has not begun.
     package init() {}
+
+    /// Keeps `text` for ``inputSummary``, unless the input has been described before.
+    package func describeInput(_ text: @escaping @Sendable () -> String) {
+        summary.withLock { $0 = $0 ?? text }
+    }
+
+    /// One sentence on what the input has begun with. Making it may read a file.
+    package var inputSummary: String? { summary.withLock { $0 }?() }
 
     /// The run has a pacer.
     package func notePacer(speedPartsPerMillion: Int64) {

@@ -130,6 +130,8 @@ public struct StageParameter: Sendable {
     public var traits: Traits = []
     /// The booleans that mean something to a text parameter. Any other is refused, so that it is not taken for a name.
     package private(set) var acceptedBooleans: [Bool] = []
+    /// True for a position in a medium, where `12:30` is minutes and seconds, as in every player.
+    package var isPosition = false
     /// For each value that narrows the stage's input, what the stage then takes.
     package private(set) var inputPorts: [String: PortKinds] = [:]
 
@@ -158,6 +160,13 @@ public struct StageParameter: Sendable {
     package func accepting(_ booleans: Bool...) -> StageParameter {
         var parameter = self
         parameter.acceptedBooleans = booleans
+        return parameter
+    }
+
+    /// This parameter with ``isPosition``.
+    package func asPosition() -> StageParameter {
+        var parameter = self
+        parameter.isPosition = true
         return parameter
     }
 

@@ -13,7 +13,7 @@ enum ParameterFileReader {
     private static let kinds: [(name: String, kind: StageParameter.Kind)] = [
         ("text", .text), ("location", .text), ("integer", .integer(0...Int.max)), ("duration", .duration),
         ("seconds", .seconds), ("latency", .latency), ("bitrate", .bitRate), ("ratio", .ratio),
-        ("flag", .flag),
+        ("flag", .flag), ("position", .seconds),
     ]
 
     private static let ruleFields = ["needs", "excludes", "neutral"]
@@ -112,7 +112,9 @@ enum ParameterFileReader {
             switch field.name {
             case "help": parameter.help = try text()
             case "default": parameter.defaultText = try text()
-            case "kind": parameter.kind = try kind(try text(), at: field.value.location)
+            case "kind":
+                parameter.kind = try kind(try text(), at: field.value.location)
+                parameter.isPosition = try text() == "position"
             case "min": lower = Int(try text()) ?? lower
             case "max": upper = Int(try text()) ?? upper
             case "choices": parameter.kind = .choice(try text().split(separator: "|").map { String($0) })

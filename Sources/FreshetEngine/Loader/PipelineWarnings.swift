@@ -107,3 +107,11 @@ package struct PipelineWarnings {
         (try? StreamURLOptions.read(parts))?.first { $0.0 == "interface" }?.1
     }
 }
+
+extension Pipeline {
+    /// The folders that its stages play.
+    package var inputFolders: [String] {
+        stages.flattened.filter { $0.has(.opensMedia) || $0.has(.playsBackup) }.flatMap(\.sources)
+            .filter(FolderCheck.isFolder)
+    }
+}

@@ -16,6 +16,8 @@ package struct RunTotals: Sendable {
     package private(set) var health: StreamHealth?
     /// The file that is being sent; `nil` for a live source, and while nothing or the backup plays.
     package private(set) var playing: PlayingEntry?
+    /// Where the source notes what it plays.
+    package let position: PlayoutPosition?
     /// Nothing is received here, and something sent.
     package let isSender: Bool
 
@@ -37,6 +39,7 @@ package struct RunTotals: Sendable {
         isSender = receivers.isEmpty && !senders.isEmpty
         inputByteCount = stages.first { $0.traits.contains(.readsAhead) }?.counters[.bytesOut] ?? 0
         failoverByteCount = stages.first { $0.traits.contains(.playsBackup) }?.counters[.bytesOut] ?? 0
+        position = stages.first?.position
         health = stages.lazy.compactMap(\.health).first
         counters = Counters(totalOf: stages)
         let isPaced = stages.contains { $0.traits.contains(.paces) }

@@ -69,6 +69,16 @@ final class DecodedFrame {
         self.pointer = pointer
     }
 
+    /// A picture whose pixels are not yet set.
+    convenience init(_ ffmpeg: FFmpeg, width: Int32, height: Int32, format: AVPixelFormat) throws(StageError)
+    {
+        try self.init(ffmpeg)
+        pointer.pointee.width = width
+        pointer.pointee.height = height
+        pointer.pointee.format = format.rawValue
+        if ffmpeg.calls.av_frame_get_buffer(pointer, 0) < 0 { throw .failure("out of memory for a frame") }
+    }
+
     deinit {
         var pointer: UnsafeMutablePointer<AVFrame>? = pointer
         ffmpeg.calls.av_frame_free(&pointer)

@@ -94,15 +94,11 @@ struct BackupTracks {
         entries.append(.init(track: track))
     }
 
-    /// `track` with the language and the role of the programme's.
+    /// `track` as it stands in for the programme's.
     private mutating func relabel(_ track: MediaTrack, as model: MediaTrack) -> MediaTrack {
-        if track.identity == model.identity { return track }
+        if track.identity == model.identity, model.attributes.list == nil { return track }
         if let known = relabelled.first(where: { $0.own === track }) { return known.copy }
-        var attributes = track.attributes
-        attributes.metadata = model.attributes.metadata
-        attributes.disposition = model.attributes.disposition
-        guard let copy = try? MediaTrack(track.ffmpeg, track.parameters, attributes) else { return track }
-        copy.inBandConfiguration = track.inBandConfiguration
+        guard let copy = try? track.standingIn(for: model) else { return track }
         relabelled.append((track, copy))
         return copy
     }

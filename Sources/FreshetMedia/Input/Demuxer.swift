@@ -72,6 +72,21 @@ final class Demuxer: FrameReader {
         self.first = first
     }
 
+    /// True when the content has not shown the container, or no better than a file name's extension would.
+    var isFormatGuessed: Bool { container.context.pointee.probe_score <= AVPROBE_SCORE_EXTENSION }
+
+    /// The picture file in the tags of music: the front cover, or else the first.
+    var coverArt: [UInt8]? {
+        guard !format.tracks.contains(where: \.isMovingPicture) else { return nil }
+        let context = container.context.pointee
+        let pictures = (0..<Int(context.nb_streams)).compactMap { context.streams[$0]?.pointee }
+            .filter { $0.attached_pic.size > 0 }
+        let front = pictures.first { ffmpeg.entries($0.metadata).value("comment") == "Cover (front)" }
+        return (front ?? pictures.first).map {
+            Array(UnsafeBufferPointer(start: $0.attached_pic.data, count: Int($0.attached_pic.size)))
+        }
+    }
+
     override var usedOptions: Set<String>? { container.usedOptions }
     override var isEndless: Bool { container.context.pointee.duration <= 0 }
     override var statedMicroseconds: Int64? { container.statedMicroseconds }

@@ -43,6 +43,11 @@ final class InputReader {
                 TransportStreamLimit(microseconds: $0 + input.prerollMicroseconds)
             }
             if opened.isFinite { options.position?.begin(input.entry, at: .zero) }
+            let path = input.version.map { _ in input.name }
+            let length = input.entry.length
+            options.position?.describeInput {
+                "the input is \(InputSummary.text(ofStreamAt: path, length: length))"
+            }
         }
         guard case .frames(var reader) = opened.source else { return }
         playlist = reader as? PlaylistReader
@@ -123,6 +128,10 @@ final class InputReader {
     }
 
     private func beginEntry(with format: MediaFormat) {
+        let length = entry?.length
+        opener.options.position?.describeInput {
+            "the input is \(InputSummary.text(of: format.tracks, length: length))"
+        }
         guard var entry = entry.take() else { return }
         entry.position = opener.options.start - .microseconds(format.medium.prerollMicroseconds)
         opener.options.position?.begin(entry, at: .zero)

@@ -47,6 +47,10 @@ public struct MediaInput: ~Copyable {
         package var isDemuxed = false
         /// True for a backup, which gets the tracks of its programme elsewhere, and fails where a loop would wait.
         package var isBackup = false
+        /// False to give the entries of a playlist no added tracks but silence.
+        package var fillsTracks = true
+        /// A notice about what a folder leaves out names so many files.
+        var namedFileLimit = 10
         /// Is told which entry is read.
         package var position: PlayoutPosition?
         /// What is opened instead of ``location``, if it has that location.

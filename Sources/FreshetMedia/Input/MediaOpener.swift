@@ -123,7 +123,7 @@ struct MediaOpener {
         let (isLocal, path) = (localPath != nil, localPath ?? location)
         if isLocal, location != "-", FolderListing.isFolder(path) {
             let listing = try FolderListing(path: path)
-            let notices = listing.notices.map { "\(name): \($0)" }
+            let notices = listing.notices(nameLimit: options.namedFileLimit).map { "\(name): \($0)" }
             return OpenedInput(source: .list(listing.members), notices: notices, listState: .folder)
         }
         if !options.formatName.isEmpty, options.formatName != "concat" {
@@ -178,6 +178,7 @@ struct MediaOpener {
         let isFinite = bytes.byteCount != nil
         let (head, isWhole) = try MediaOpener.head(of: bytes)
         if head.isEmpty { throw .failure("\(name) is empty") }
+        if isInFolder, let kind = FolderRules.foreignKind(of: head) { throw .failure("\(name) is \(kind)") }
         var opened: OpenedInput
         let isSought = options.start > .zero
         let indexing =
@@ -193,7 +194,9 @@ struct MediaOpener {
             let taken = (bytes as? ProtocolBytes)?.usedOptions ?? []
             reading.settings = options.settings.filter { !taken.contains($0.name) }
             opened = try open(stream, reading, interleaves: isFinite || localPath != nil)
-        } else if isFinite, let picture = StillPicture(bytes, head: head, name: name, path: path) {
+        } else if isFinite, let format = PictureFormat(head: head, path: path) {
+            let picture = StillPicture(
+                format, bytes: ReplayedBytes(head, then: bytes), name: name, path: path)
             opened = OpenedInput(source: .picture(picture))
         } else if isInFolder, Playlist.kind(head: head, location: path) != nil || head.contains("<MPD".utf8) {
             throw .failure("\(name) is a playlist, which would play files twice, or others than the folder's")
@@ -336,16 +339,31 @@ struct MediaOpener {
         if isInFolder, !demuxer.format.tracks.contains(where: \.isMedia) {
             throw .failure("\(name) has no video and no audio")
         }
-        return OpenedInput(source: .frames(demuxer), isFinite: isLocal, isLocal: isLocal)
+        if isInFolder, options.formatName.isEmpty { try checkIsSurelyMedia(demuxer) }
+        return OpenedInput(
+            source: .frames(demuxer), isFinite: isLocal, isLocal: isLocal, coverArt: demuxer.coverArt)
     }
 
-    /// The first bytes: as few as tell, because a live source gives them slowly.
+    /// FFmpeg takes any file that contains a JPEG for video, and shows a picture for one frame.
+    private func checkIsSurelyMedia(_ demuxer: Demuxer) throws(StageError) {
+        if FolderRules.isNamedLikeMedia(location) { return }
+        if demuxer.formatName.hasSuffix("_pipe") || ["image2", "ico"].contains(demuxer.formatName) {
+            throw .failure("\(name) is a picture in a format that is not shown")
+        }
+        if demuxer.isFormatGuessed {
+            throw .failure("\(name) is probably no media, although a part of it looks so")
+        }
+    }
+
+    /// The first bytes: as few as tell, because a live source gives them slowly. Of a GIF that is all of its first picture.
     private static func head(of bytes: MediaBytes) throws(StageError) -> (head: [UInt8], isWhole: Bool) {
         var head: [UInt8] = []
         let piece = UnsafeMutableRawBufferPointer.allocate(byteCount: 4096, alignment: 16)
         defer { piece.deallocate() }
-        while head.count < TransportStreamProbe.fullByteCount {
-            if head.count >= TransportStreamProbe.quickByteCount,
+        var wantedCount = TransportStreamProbe.fullByteCount
+        while head.count < wantedCount {
+            if (TransportStreamProbe.quickByteCount..<TransportStreamProbe.fullByteCount).contains(
+                head.count),
                 TransportStreamProbe.firstPacket(in: head, isWhole: false) == 0
             {
                 break
@@ -353,6 +371,9 @@ struct MediaOpener {
             let count = try bytes.read(into: piece)
             if count == 0 { return (head, true) }
             head.append(contentsOf: piece[..<count])
+            if (wantedCount..<StillPicture.byteLimit).contains(head.count), GIFBlocks(head) == .undecided {
+                wantedCount *= 2
+            }
         }
         return (head, false)
     }

@@ -31,6 +31,8 @@ struct OpenedInput {
     var prerollMicroseconds: Int64?
     /// The location that has led to it, past any playlists of one entry.
     var location = ""
+    /// The picture file that music has in its tags.
+    var coverArt: [UInt8]?
 
     var members: [Playlist.Member]? { if case .list(let members) = source { members } else { nil } }
 

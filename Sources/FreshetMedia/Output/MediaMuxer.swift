@@ -70,7 +70,6 @@ final class MediaMuxer {
     func follow(_ next: MediaFormat) throws(StageError) -> Bool {
         let changes = next.changes(since: format)
         let carried = try carriedTracks(of: next)
-        let isPlaylist = next.medium.playlistAudio != nil
         let hasOtherCodec = next.hasOtherCodec(than: format)
         bind(next)
         let isCovered = carried.allSatisfy { streamOfTrack[$0] != nil }
@@ -85,11 +84,11 @@ final class MediaMuxer {
             return identity.language == nil || identity == stream.track.identity
         }
         if isDescribed, carried.count == output?.streams.count { return true }
-        try finish()
+        try endVersion()
         try open(carried)
         if changes.isEmpty { return true }
         let notice = "\(changes); the transport stream has a new PMT version"
-        if isPlaylist {
+        if next.medium.isPlaylist {
             // A loop would repeat it in each pass.
             report(
                 notice
@@ -99,6 +98,20 @@ final class MediaMuxer {
             notices.append(notice)
         }
         return true
+    }
+
+    /// Goes on with another service name, in new versions of a transport stream's tables.
+    func rename(to name: String) throws(StageError) {
+        guard let program else { return }
+        program.serviceName = name
+        // Written now, they would make the next frames of a lagging track late.
+        let waiting = ordered?.takeWaiting() ?? []
+        try endVersion()
+        try open(try carriedTracks(of: format))
+        for (frame, pid) in waiting {
+            guard let stream = output?.streams.first(where: { $0.pid == pid }) else { continue }
+            try ordered?.write(frame.sample, of: frame.track, to: stream)
+        }
     }
 
     /// Takes the frames of `next` for which the header has a stream, and no others.
@@ -167,6 +180,12 @@ final class MediaMuxer {
 
     /// Ends the container.
     func finish() throws(StageError) {
+        try endVersion()
+        program?.finish()
+    }
+
+    /// Ends what the current header describes.
+    private func endVersion() throws(StageError) {
         try ordered?.drain()
         try output?.finish()
     }
@@ -245,9 +264,9 @@ final class MediaMuxer {
                     "\(options.container.name) cannot carry the pixel aspect ratio \(track.pixelAspect.text) of this "
                         + "\(track.name); --transcode all keeps it")
             }
-            if track.rotation != 0, !options.container.keepsRotation {
+            if track.orientation != .upright, !options.container.keepsRotation {
                 report(
-                    "\(options.container.name) cannot carry the video's rotation by \(track.rotation) degrees; "
+                    "\(options.container.name) cannot carry the video's \(track.orientation.text); "
                         + "--transcode all turns the picture upright")
             }
         }
@@ -260,6 +279,6 @@ final class MediaMuxer {
         guard program != nil else { return }
         ordered = OrderedWriter(
             output, delayMicroseconds: options.transport.delayMicroseconds, clock: ordered?.clock,
-            isStored: format.medium.isStored)
+            isStored: format.medium.isStored, fitsBuffers: options.transport.isClocked)
     }
 }

@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 
 /// Writes the frames of a transport stream in the order of their times, so that none is sent after it is due.
 ///
@@ -8,8 +9,14 @@ struct OrderedWriter {
     private struct Entry {
         var frame: TrackFrame
         var stream: OutputStream
+        /// How much later than other frames of its time it leaves, in microseconds.
+        var wait: Int64
     }
 
+    /// Between video, an audio frame may leave one PCR interval later than it is meant to.
+    private static let leastLead = 45 * MediaTime.ticksPerSecond / 1000
+    /// The PES header, and that of ADTS.
+    private static let headerByteCount = 21
     /// Probing has waited for a track's first frame about as long already.
     private static let timeout = Interleaver<Entry>.Timeout(first: 3_000_000, later: 1_000_000)
 
@@ -22,9 +29,17 @@ struct OrderedWriter {
     private(set) var clock: Int64?
     /// The muxer may hold audio from this time on to fill a PES packet, and would keep it through a pause.
     private var oldestAudio: Int64?
+    /// `nil` where audio leaves as early as video.
+    private var audioLead: AudioLead?
+    private let hasVideo: Bool
 
     /// A writer to `output`, whose PCR runs `delayMicroseconds` ahead of decoding. It continues the `clock` of another.
-    init(_ output: OutputContainer, delayMicroseconds: Int64, clock: Int64?, isStored: Bool) {
+    /// If it `fitsBuffers`, audio at a high rate leaves later than that.
+    init(
+        _ output: OutputContainer, delayMicroseconds: Int64, clock: Int64?, isStored: Bool, fitsBuffers: Bool
+    ) {
+        audioLead = fitsBuffers ? AudioLead(usual: delayMicroseconds * 27) : nil
+        hasVideo = output.streams.contains(where: \.track.isVideo)
         self.output = output
         self.delayMicroseconds = delayMicroseconds
         self.clock = clock
@@ -39,8 +54,10 @@ struct OrderedWriter {
     /// Adds a frame of `track`, and writes those that need not wait.
     mutating func write(_ sample: Sample, of track: MediaTrack, to stream: OutputStream) throws(StageError) {
         let frame = TrackFrame(sample: sample, stream: stream.index, track: track)
+        let wait = track.isAudio ? wait(of: frame) : 0
         interleaver.append(
-            Entry(frame: frame, stream: stream), track: stream.index, time: frame.time,
+            Entry(frame: frame, stream: stream, wait: wait), track: stream.index,
+            time: frame.time + (hasVideo ? wait : 0),
             byteCount: sample.bytes.count,
             isPlayed: track.isPlayed)
         while let entry = interleaver.pop() { try write(entry) }
@@ -49,9 +66,36 @@ struct OrderedWriter {
     /// True when ``drain()`` would make the next frames of a track late.
     var awaitsLaggingTrack: Bool { interleaver.awaitsLaggingTrack(tolerance: delayMicroseconds) }
 
+    /// Removes the frames that wait, and returns each with its PID.
+    mutating func takeWaiting() -> [(frame: TrackFrame, pid: Int32)] {
+        var waiting: [(frame: TrackFrame, pid: Int32)] = []
+        while let entry = interleaver.popEarliest() { waiting.append((entry.frame, entry.stream.pid)) }
+        return waiting
+    }
+
     /// Writes all frames that wait.
     mutating func drain() throws(StageError) {
         while let entry = interleaver.popEarliest() { try write(entry) }
+    }
+
+    private mutating func wait(of frame: TrackFrame) -> Int64 {
+        let duration = (frame.duration > 0 ? frame.duration : frame.track.frameMicroseconds) * 27
+        audioLead?.note(
+            byteCount: frame.sample.bytes.count + OrderedWriter.headerByteCount, duration: duration,
+            bufferSize: OrderedWriter.bufferSize(of: frame.track), allowance: duration / 2,
+            least: max(OrderedWriter.leastLead, duration * 3 / 2))
+        return audioLead.map { delayMicroseconds - $0.ticks / 27 } ?? 0
+    }
+
+    private static func bufferSize(of track: MediaTrack) -> Int? {
+        switch track.codec {
+        case AV_CODEC_ID_MP2, AV_CODEC_ID_MP3, AV_CODEC_ID_AAC, AV_CODEC_ID_AAC_LATM:
+            track.parameters.pointee.ch_layout.nb_channels > 2
+                ? DecoderBufferSize.surroundAAC : DecoderBufferSize.mpegAudio
+        case AV_CODEC_ID_AC3, AV_CODEC_ID_EAC3: DecoderBufferSize.ac3
+        case AV_CODEC_ID_DTS: DecoderBufferSize.dts
+        default: nil
+        }
     }
 
     private mutating func write(_ entry: Entry) throws(StageError) {
@@ -69,6 +113,12 @@ struct OrderedWriter {
                 self.oldestAudio = nil
             }
             if track.isAudio { oldestAudio = oldestAudio ?? time }
+        }
+        if audioLead != nil, !hasVideo {
+            // The audio has the PCR. libavformat puts that one delay before the frame, and adds two delays to all times.
+            output.context.pointee.max_delay = Int32(clamping: delayMicroseconds - entry.wait)
+            track.ffmpeg.move(
+                entry.frame.sample.packet, in: track.timeBase, by: 2 * entry.wait, .microseconds)
         }
         if try !output.write(entry.frame.sample, to: entry.stream, from: track.timeBase) {
             notices.append("damaged \(track.kindName) frames are left out")

@@ -33,7 +33,7 @@ public final class SampleMuxer {
 
     /// Things worth telling a person, until they are taken.
     public var notices: [String] = []
-    private let options: Options
+    private var options: Options
     private let container: MediaContainer
     private let buffer: MuxedBuffer
     private let sink: MuxedBytes
@@ -164,6 +164,13 @@ public final class SampleMuxer {
                     + "its frames leave later than they are shown"
             )
         }
+    }
+
+    /// Gives a transport stream another ``Options/programName``.
+    package func rename(to name: String) throws(StageError) {
+        guard exchange(&options.programName, with: name) != name, let muxer else { return }
+        try muxer.rename(to: name)
+        collectNotices(of: muxer)
     }
 
     /// Hands out what is complete.

@@ -16,6 +16,9 @@ final class TransportStreamProgram {
         var serviceName = ""
         /// True for a program of one video and one audio track, whose PIDs never change.
         var hasFixedPIDs = false
+
+        /// True for a stream of variable rate that is sent by its PCR.
+        var isClocked: Bool { muxRate == 0 && clockIntervalMicroseconds != nil }
     }
 
     /// A service descriptor holds 252 bytes of both names (ETSI EN 300 468 §6.2.33), their character tables included.
@@ -24,8 +27,11 @@ final class TransportStreamProgram {
 
     /// Where the muxers write.
     var input: MuxedBytes { splicer }
+    /// The name for the next PMT version; see ``Options/serviceName``.
+    var serviceName: String
     private let options: Options
     private let splicer: Splicer
+    private let scheduler: ConstantRateScheduler?
     private var versionCount = 0
     private var trackPIDs = TrackPIDs()
     /// The service's number stays that of the first medium.
@@ -34,12 +40,21 @@ final class TransportStreamProgram {
     /// A program that is written to `bytes`.
     init(_ options: Options, into bytes: MuxedBytes) {
         self.options = options
-        let interval = options.muxRate == 0 ? options.clockIntervalMicroseconds : nil
+        serviceName = options.serviceName
+        let interval = options.isClocked ? options.clockIntervalMicroseconds : nil
         let filler = interval.map {
             ClockFiller(intervalMicroseconds: $0, delayMicroseconds: options.delayMicroseconds)
         }
-        splicer = Splicer(muxRate: options.muxRate, filler: filler, into: bytes)
+        scheduler =
+            options.muxRate > 0
+            ? options.clockIntervalMicroseconds.map {
+                ConstantRateScheduler(muxRate: options.muxRate, clockIntervalMicroseconds: $0, into: bytes)
+            } : nil
+        splicer = Splicer(muxRate: options.muxRate, filler: filler, into: scheduler ?? bytes)
     }
+
+    /// Writes what is still held, after the last muxer has ended.
+    func finish() { scheduler?.finish() }
 
     /// The PIDs of the program's `tracks`, of which some may have stopped.
     func pids(of tracks: [MediaTrack]) -> [Int32] {
@@ -68,7 +83,7 @@ final class TransportStreamProgram {
         let own =
             medium.metadata.value("service_name")
             ?? medium.metadata.last { $0.name.lowercased() == "title" }?.value
-        let name = options.serviceName.isEmpty ? own ?? "Service01" : options.serviceName
+        let name = serviceName.isEmpty ? own ?? "Service01" : serviceName
         let short = TransportStreamProgram.prefix(of: name, byteLimit: TransportStreamProgram.nameByteLimit)
         let provider = TransportStreamProgram.prefix(
             of: medium.metadata.value("service_provider") ?? "Freshet",

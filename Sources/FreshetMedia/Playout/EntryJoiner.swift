@@ -1,65 +1,55 @@
 import CFFmpeg
 import FreshetCore
 
-/// Makes one stream of the entries of a playlist: their times go on, and an entry without audio gets silence.
+/// Makes one stream of the entries of a playlist: their times go on, and the tracks that an entry lacks get frames.
 struct EntryJoiner {
-    /// So many events are read ahead to find where an entry starts.
-    private static let lookaheadLimit = 256
-    /// The first picture that is shown is among so many.
-    private static let reorderCount = 4
-
-    /// The audio of the first entry that has any. Players of the list can follow only its codecs.
-    var firstAudio: [MediaTrack]?
+    /// Chooses the tracks of each entry.
+    var tracks: ListTracks
     /// The events that are ready.
     var events: ArraySlice<FrameEvent> = []
-    private let matchesAudio: Bool
     private var clock: PlaylistClock
     private var audio = AudioJoiner()
     /// Removes the jumps of the entry's own clock.
     private var timeline = Timeline()
     private var format = MediaFormat([], .init())
+    private var layout = ListTracks.Layout()
+    private var cover: CoverTrack?
+    private var lastPicture: LastPicture?
+    /// The numbers of the entry's own tracks that have paused or ended, and get silence or a still picture meanwhile.
+    private var paused: Set<Int> = []
+    /// False for an entry whose tracks are not interleaved, so that a track which is behind has not paused.
+    private var fillsPauses = false
     /// Where the list and its current entry begin.
     private var origin: Int64?
     private var entryStart: Int64 = 0
 
-    /// A joiner whose first entry begins at `clock`, in ticks of 27 MHz, or keeps its own times. Unless it `matchesAudio`,
-    /// each entry has only its own audio.
-    init(continuing clock: Int64?, matchesAudio: Bool) {
+    /// A joiner whose first entry begins at `clock`, in ticks of 27 MHz, or keeps its own times.
+    init(continuing clock: Int64?, tracks: ListTracks) {
         self.clock = PlaylistClock(continuing: clock)
-        self.matchesAudio = matchesAudio
+        self.tracks = tracks
+        if tracks.mode == .steady { audio.longestGap = 2 * AudioJoiner.pauseLimit }
     }
 
     /// How long the entries so far last.
     var played: Nanoseconds { Nanoseconds(((clock.end ?? 0) - (origin ?? clock.end ?? 0)) / 27 &* 1000) }
 
-    /// Reads the first events of an entry, until each of its tracks has shown where it starts. They are appended to
-    /// `early`, also before a failure.
-    static func lookAhead(in reader: FrameReader, into early: inout [FrameEvent]) throws(StageError) {
-        var awaited: [Int: Int]?
-        while awaited?.isEmpty != true, early.count < lookaheadLimit, let event = try reader.next() {
-            early.append(event)
-            if case .format(let format) = event {
-                if early.contains(where: \.isFrame) { return }
-                // The first frame may have changed a track.
-                early = early.filter { $0.format == nil } + [event]
-                let played = format.tracks.enumerated().filter { $1.movesClock && $1.isKnown }
-                awaited = Dictionary(uniqueKeysWithValues: played.map { ($0, $1.isVideo ? reorderCount : 1) })
-            } else if case .frame(let sample) = event, let count = awaited?[sample.track] {
-                awaited?[sample.track] = count > 1 ? count - 1 : nil
-            }
-        }
-    }
-
-    /// Ends the last entry, and begins the one whose first events are `early`.
-    mutating func begin(with early: [FrameEvent]) throws(StageError) {
+    /// Ends the last entry, and begins the one with `head`. Music may get a `cover`. The tracks of a file that `isLocal`
+    /// are interleaved by their times.
+    mutating func begin(with head: EntryHead, cover: StillVideo?, isLocal: Bool) throws(StageError) {
         try finishEntry()
         timeline = Timeline()
-        entryStart = clock.begin(start(of: early), after: audio.end)
+        fillsPauses = tracks.mode == .steady && isLocal
+        let videoEnd = clock.videoEnd
+        entryStart = clock.begin(
+            head.start(after: format.tracks.dropLast(layout.copies.count)), after: audio.end)
+        // The pictures keep their rhythm, unless the entry before has had audio for much longer than video.
+        let coverStart = videoEnd.flatMap { entryStart - $0 <= 2 * AudioJoiner.reach ? $0 : nil }
+        self.cover = cover.map { CoverTrack($0, start: coverStart ?? entryStart) }
         origin = origin ?? entryStart
         var isNewEntry = true
-        for event in early {
+        for event in head.events {
             if case .format(let next) = event {
-                begin(next, isNewEntry: exchange(&isNewEntry, with: false))
+                try begin(next, isNewEntry: exchange(&isNewEntry, with: false))
             } else {
                 try append(event)
             }
@@ -70,27 +60,115 @@ struct EntryJoiner {
     mutating func append(_ event: FrameEvent) throws(StageError) {
         switch event {
         case .notice: events.append(event)
-        case .format(let next): begin(next, isNewEntry: false)
+        case .format(let next): try begin(next, isNewEntry: false)
         case .frame(let sample):
-            let track = format.tracks[sample.track]
+            let track = layout.entries[sample.track].track
+            if sample.track == lastPicture?.number { try lastPicture?.note(sample) }
             timeline.place(sample)
             track.ffmpeg.move(sample.packet, in: track.timeBase, by: clock.offset, .ticks27M)
-            if track === format.tracks.first(where: \.isVideo), track.movesClock {
-                clock.spread(sample, of: track)
+            if paused.contains(sample.track), !resume(with: sample) { return }
+            if track.isAudio {
+                try appendAudio(sample, of: track)
+            } else if track.movesClock {
+                try appendVideo(sample, of: track)
+            } else {
+                events.append(event)
             }
-            let frames: [Sample] =
-                if track.isAudio {
-                    try audio.frames(for: sample)
-                } else if track.movesClock {
-                    try audio.silence(upTo: max(entryStart, track.ticks(sample.packet.pointee.dts))) + [
-                        sample
-                    ]
-                } else {
-                    [sample]
-                }
-            if track.movesClock, !frames.isEmpty { clock.note(sample, of: track) }
-            events += frames.map(FrameEvent.frame)
         }
+    }
+
+    private mutating func appendVideo(_ sample: Sample, of track: MediaTrack) throws(StageError) {
+        if track === format.tracks.first(where: { $0.isVideo && $0.movesClock }) {
+            clock.spread(sample, of: track)
+        }
+        let time = max(entryStart, track.ticks(sample.packet.pointee.dts))
+        for number in fillsPauses ? audio.pausedTracks(at: time, since: entryStart) : [] {
+            try pauseAudio(number)
+        }
+        let silence = try audio.silence(upTo: time)
+        clock.note(sample, of: track)
+        events += (silence + [sample]).map(FrameEvent.frame)
+    }
+
+    private mutating func appendAudio(_ sample: Sample, of track: MediaTrack) throws(StageError) {
+        var copies: [Sample] = []
+        for number in sample.track == layout.mainAudio ? layout.copies : [] {
+            let copy = try sample.copy(track.ffmpeg)
+            copy.track = number
+            copies += try audio.frames(for: copy)
+        }
+        let frames = try audio.frames(for: sample)
+        if !frames.isEmpty { clock.note(sample, of: track) }
+        events += (frames + copies).map(FrameEvent.frame)
+        guard let end = audio.end else { return }
+        if let videoEnd = clock.videoEnd, end - videoEnd > AudioJoiner.pauseLimit / 2,
+            lastPicture?.isComplete == true
+        {
+            try holdLastPicture(from: videoEnd)
+        }
+        guard let number = layout.cover else { return }
+        for frame in try cover?.frames(upTo: end) ?? [] {
+            frame.track = number
+            try appendVideo(frame, of: format.tracks[number])
+        }
+    }
+
+    /// Gives the audio track with `number` silence. That is in another coding only if the track is transcoded anyway.
+    private mutating func pauseAudio(_ number: Int) throws(StageError) {
+        let track = format.tracks[number]
+        guard let list = track.attributes.list else { return }
+        if !audio.canSilence(track) {
+            guard !list.matches(track), let silent = SilentFrame.usualTrack(track.ffmpeg) else { return }
+            replace(number, with: try silent.standingIn(for: track))
+        }
+        audio.pause(number, since: entryStart)
+        paused.insert(number)
+    }
+
+    private mutating func holdLastPicture(from time: Int64) throws(StageError) {
+        guard let last = lastPicture.take(), let video = try last.video(codec: tracks.video.codec) else {
+            return
+        }
+        let track = try video.track.standingIn(for: format.tracks[last.number])
+        guard track.attributes.list?.matches(track) == true else { return }
+        replace(last.number, with: track)
+        cover = CoverTrack(video, start: time)
+        layout.cover = last.number
+        paused.insert(last.number)
+    }
+
+    /// Ends the pause of the track of `sample`. False for a frame that cannot follow what has filled the pause.
+    private mutating func resume(with sample: Sample) -> Bool {
+        let track = layout.entries[sample.track].track
+        let filledEnd = track.isAudio ? audio.end(of: sample.track) : clock.videoEnd
+        if (filledEnd ?? .min / 2) - track.ticks(sample.packet.pointee.pts) > AudioJoiner.reach {
+            if exchange(&fillsPauses, with: false) {
+                events.append(
+                    .notice(
+                        "a file's \(track.kindName) is stored far behind its other tracks, so a part is left out"
+                    ))
+            }
+            if track.isAudio { audio.resume(sample.track) }
+            return false
+        }
+        guard track.isAudio || sample.isKeyframe else { return false }
+        if track.isVideo { layout.cover = nil }
+        for number in [sample.track] + (sample.track == layout.mainAudio ? layout.copies : []) {
+            guard paused.remove(number) != nil else { continue }
+            replace(number, with: layout.entries[number].track)
+            audio.resume(number)
+        }
+        return true
+    }
+
+    /// Goes on with `track` in place of the one with `number`.
+    private mutating func replace(_ number: Int, with track: MediaTrack) {
+        guard format.tracks[number] !== track else { return }
+        var entries = format.entries
+        entries[number] = .init(track: track)
+        format = MediaFormat(entries, format.medium)
+        audio.replace(number, with: track)
+        events.append(.format(format))
     }
 
     /// Completes the silence of an entry that has ended.
@@ -98,52 +176,20 @@ struct EntryJoiner {
         if let end = clock.videoEnd { events += try audio.silence(upTo: end).map(FrameEvent.frame) }
     }
 
-    private func start(of early: [FrameEvent]) -> PlaylistClock.Start {
-        var start = PlaylistClock.Start()
-        var first: MediaFormat?
-        for event in early {
-            if case .format(let next) = event {
-                guard first == nil else { break }
-                first = next
-            }
-            guard case .frame(let sample) = event, let track = first?.tracks[sample.track], track.movesClock
-            else {
-                continue
-            }
-            let shown = track.ticks(sample.packet.pointee.pts)
-            if track.isAudio {
-                start.audio = min(start.audio ?? shown, shown)
-                if AudioJoiner.frameTicks(of: track) == nil { start.isAudioJoined = false }
-            } else {
-                start.video = min(start.video ?? shown, shown)
-                start.videoTick = track.ticks(1)
-            }
-        }
-        start.isAlike = first?.tracks.elementsEqual(format.tracks) { $0.isCoded(like: $1) } ?? false
-        return start
-    }
-
-    private mutating func begin(_ own: MediaFormat, isNewEntry: Bool) {
+    private mutating func begin(_ own: MediaFormat, isNewEntry: Bool) throws(StageError) {
         timeline.begin(own)
-        let ownAudio = own.tracks.filter(\.isAudio)
-        if firstAudio == nil, ownAudio.contains(where: \.isKnown) { firstAudio = ownAudio }
+        if layout.cover.map(paused.contains) == true, !isNewEntry { cover = nil }
+        paused = []
+        lastPicture = fillsPauses ? LastPicture(of: own) : nil
+        var audio = self.audio
+        layout = try tracks.layout(of: own, cover: cover?.video.track) { audio.canSilence($0) }
         var medium = own.medium
         medium.startMicroseconds += clock.offset / 27
         medium.mayJump = false
-        medium.playlistAudio = matchesAudio ? firstAudio ?? [] : nil
-        let silent = ownAudio.isEmpty && matchesAudio ? silentTracks() : []
-        format = MediaFormat(own.entries + silent.map { .init(track: $0) }, medium)
-        audio.begin(format, firstSilent: own.tracks.count, isNewEntry: isNewEntry)
+        medium.isPlaylist = tracks.mode != .own
+        format = MediaFormat(layout.entries, medium)
+        audio.begin(format, silent: layout.silent, isNewEntry: isNewEntry)
+        self.audio = audio
         events.append(.format(format))
-    }
-
-    /// The audio tracks for an entry that has none: the last ones, or the list's first, or AAC.
-    private mutating func silentTracks() -> [MediaTrack] {
-        guard let firstAudio, let ffmpeg = firstAudio.first?.ffmpeg else { return [] }
-        for tracks in [format.tracks.filter(\.isAudio), firstAudio] {
-            let possible = tracks.filter { $0.isKnown && audio.canSilence($0) }
-            if !possible.isEmpty { return possible }
-        }
-        return SilentFrame.usualTrack(ffmpeg).map { [$0] } ?? []
     }
 }

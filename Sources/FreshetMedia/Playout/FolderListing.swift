@@ -3,22 +3,12 @@ import Glibc
 
 /// The files and subfolders of a folder, as the members of a playlist. None of them is opened.
 struct FolderListing {
-    /// Folders that Windows, Linux and file servers keep for themselves.
-    private static let systemNames: Set = [
-        "$RECYCLE.BIN", "System Volume Information", "lost+found", "@eaDir",
-    ]
     /// How browsers and copying programs end the name of a file until it is complete.
     private static let partialExtensions = [".part", ".partial", ".filepart", ".crdownload", ".tmp"]
-    /// What music players take for an album's cover, and the endings of an album's files.
-    private static let coverNames = ["cover.", "folder.", "front.", "albumart"]
-    private static let musicExtensions = [".mp3", ".flac", ".m4a", ".ogg", ".opus", ".wav"]
-    /// A notice names so many files.
-    private static let namedLimit = 10
 
     /// In natural order.
     private(set) var members: [Playlist.Member] = []
-    /// Which files are left out by their names.
-    private(set) var notices: [String] = []
+    private var leftOut: [FolderRules.Reason: [String]] = [:]
 
     init(path: String) throws(StageError) {
         guard let folder = opendir(path) else {
@@ -38,35 +28,43 @@ struct FolderListing {
         }
         names.sort { $0.key.lexicographicallyPrecedes($1.key) }
         let prefix = path.hasSuffix("/") ? path : path + "/"
-        let isAlbum = names.contains { FolderListing.musicExtensions.contains(where: $0.name.hasSuffix) }
-        var hidden: [String] = []
-        var covers: [String] = []
+        let isAlbum = names.contains { FolderRules.isMusic($0.name) }
         for (_, name) in names {
-            if name.utf8.first == UInt8(ascii: ".") || FolderListing.systemNames.contains(name) {
-                hidden.append(name)
-            } else if isAlbum, FolderListing.isCover(name.lowercased()) {
-                covers.append(name)
-            } else {
-                members.append(Playlist.Member(location: prefix + name, origin: .folder))
+            let location = prefix + name
+            let reason = FolderRules.reason(toLeaveOut: name, isAlbum: isAlbum) {
+                FolderListing.isFolder(location)
             }
-        }
-        for (kind, names) in [("hidden files", hidden), ("album covers", covers)] where !names.isEmpty {
-            let named = names.prefix(FolderListing.namedLimit).joined(separator: ", ")
-            let more = names.count - FolderListing.namedLimit
-            notices.append("\(kind) are left out: \(named)" + (more > 0 ? " and \(more) more" : ""))
+            if let reason {
+                leftOut[reason, default: []].append(name)
+            } else {
+                members.append(Playlist.Member(location: location, origin: .folder))
+            }
         }
     }
 
-    private static func isCover(_ name: String) -> Bool {
-        coverNames.contains(where: name.hasPrefix)
-            && [".jpg", ".jpeg", ".png"].contains(where: name.hasSuffix)
+    /// Which files are left out by their names: one sentence for each reason, with up to `nameLimit` names.
+    func notices(nameLimit: Int) -> [String] {
+        FolderRules.Reason.allCases.compactMap { reason in
+            guard let names = leftOut[reason] else { return nil }
+            let more = names.count > nameLimit ? " and \(names.count - nameLimit) more" : ""
+            return
+                "\(reason.rawValue) are left out: \(names.prefix(nameLimit).joined(separator: ", "))\(more)"
+        }
+    }
+
+    /// The path of the album's cover in the folder of the file at `path`, if it has one.
+    static func cover(beside path: String) -> String? {
+        let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
+        return FolderRules.coverNames.lazy.map { folder + $0 }.first(where: MediaInput.isFile)
     }
 
     /// True when there is a folder at `path`.
     static func isFolder(_ path: String) -> Bool { stat.of(path)?.fileType == S_IFDIR }
 
     /// True when the name of the file at `path` says that it is not complete.
-    static func hasPartialName(_ path: String) -> Bool { partialExtensions.contains(where: path.hasSuffix) }
+    static func hasPartialName(_ path: String) -> Bool {
+        partialExtensions.contains(where: path.lowercased().hasSuffix)
+    }
 
     /// Bytes that put names in natural order: without regard to case, and numbers by their value.
     static func sortKey(of name: String) -> [UInt8] {

@@ -1,4 +1,3 @@
-import CFFmpeg
 import FreshetCore
 
 /// Why an input gives nothing now, although more will come.
@@ -33,9 +32,6 @@ final class PlaylistReader: FrameReader {
     /// `nil` is for ever.
     private var passesLeft: Int?
     private var passHasFrames = false
-    /// The codec of the last video, which pictures are encoded in.
-    private var videoCodec: AVCodecID?
-    private var hasLookedAhead = false
     private var stills = StillCache()
     /// When the entry that is read ends, by its stated length.
     private var statedEnd = Nanoseconds.zero
@@ -46,7 +42,7 @@ final class PlaylistReader: FrameReader {
         self.opener = opener
         playedBefore = past.played
         passesLeft = rounds.map { $0 - 1 }
-        joiner = EntryJoiner(continuing: past.clock, matchesAudio: !opener.options.isBackup)
+        joiner = EntryJoiner(continuing: past.clock, tracks: ListTracks(opener.options, walk: walk))
     }
 
     private var played: Nanoseconds { playedBefore + joiner.played }
@@ -113,24 +109,24 @@ final class PlaylistReader: FrameReader {
     }
 
     private func open(_ entry: PlaylistWalk.Entry) throws(StageError) {
-        var early: [FrameEvent] = []
-        var failure: StageError?
         let reader = try reader(of: entry)
-        do { try EntryJoiner.lookAhead(in: reader, into: &early) } catch { failure = error }
-        guard let format = early.lazy.compactMap(\.format).first,
-            early.contains(where: \.isFrame)
-        else { throw failure ?? .failure("\(entry.playing.location) has no video and no audio") }
-        if case .frames = entry.content {
-            videoCodec = format.tracks.first { $0.isVideo && $0.movesClock }?.codec ?? videoCodec
-            if !format.tracks.contains(where: \.isAudio) { lookAheadInList(hasPicture: false) }
+        let head = try EntryHead(of: reader, location: entry.playing.location)
+        let format = head.format
+        let place =
+            walk.isSingleFile ? "the input" : "entry \(entry.playing.number) of \(entry.playing.count)"
+        let summary = "\(place) is \(entry.summary(tracks: format.tracks))"
+        opener.options.position?.describeInput { summary }
+        var cover: StillVideo?
+        if case .frames = entry.content, joiner.tracks.expect(format.tracks) {
+            cover = try self.cover(of: entry)
         }
         var playing = entry.playing
         playing.position = playing.position - .microseconds(format.medium.prerollMicroseconds)
         begin(playing, at: played)
         passHasFrames = true
-        try joiner.begin(with: early)
+        try joiner.begin(with: head, cover: cover, isLocal: entry.isLocal)
         // The frames that came before a failure are good.
-        if let failure { return try walk.noteFailure(failure) }
+        if let failure = head.failure { return try walk.noteFailure(failure) }
         self.reader = reader
     }
 
@@ -138,34 +134,37 @@ final class PlaylistReader: FrameReader {
         switch entry.content {
         case .frames(let reader): return reader
         case .picture(let picture, let microseconds):
-            lookAheadInList(hasPicture: true)
-            let video = try stills.video(of: picture, codec: videoCodec, isLooped: passesLeft != 0)
-            return StillReader(video, microseconds: microseconds)
+            joiner.tracks.expectPicture()
+            return StillReader(try video(of: picture), microseconds: microseconds)
         }
+    }
+
+    private func video(of picture: StillPicture) throws(StageError) -> StillVideo {
+        try stills.video(of: picture, codec: joiner.tracks.video.codec, isLooped: passesLeft != 0)
+    }
+
+    /// What is shown during the music of `entry`: its cover art, or the cover in its folder, or a plain card.
+    private func cover(of entry: PlaylistWalk.Entry) throws(StageError) -> StillVideo {
+        let location = entry.playing.location
+        do throws(StageError) {
+            var picture = entry.coverArt.flatMap { StillPicture(coverArt: $0, of: location) }
+            if picture == nil { picture = try albumCover(of: location) }
+            if let picture { return try video(of: picture) }
+        } catch { opener.report("\(error.message); a plain card is shown instead") }
+        let video = joiner.tracks.video
+        return try stills.card(like: video.latestShape ?? .usual, codec: video.codec)
+    }
+
+    private func albumCover(of location: String) throws(StageError) -> StillPicture? {
+        guard MediaInput.isFile(location), let path = FolderListing.cover(beside: location),
+            case .picture(let picture) = try opener.open(.init(location: path, origin: .folder), as: .frames)
+                .source
+        else { return nil }
+        return picture
     }
 
     private func begin(_ entry: PlayingEntry, at start: Nanoseconds) {
         opener.options.position?.begin(entry, at: start)
         statedEnd = start + (entry.length ?? entry.position) - entry.position
-    }
-
-    /// Players choose their tracks at the start. So a first entry without audio gets silence like the audio of the entries
-    /// that follow, and a first picture gets the codec of their video.
-    private func lookAheadInList(hasPicture: Bool) {
-        var hasPicture = hasPicture
-        if !exchange(&hasLookedAhead, with: true), joiner.firstAudio == nil {
-            walk.preview { tracks in
-                if tracks == nil { hasPicture = true }
-                videoCodec = videoCodec ?? tracks?.first { $0.isVideo && $0.movesClock }?.codec
-                let audio = tracks?.filter { $0.isAudio && $0.isKnown } ?? []
-                if joiner.firstAudio == nil, !audio.isEmpty { joiner.firstAudio = audio }
-                return joiner.firstAudio == nil || videoCodec == nil
-            }
-        }
-        // A selection of streams may have left the audio out on purpose.
-        guard hasPicture, joiner.firstAudio == nil, ["", "all"].contains(opener.options.streams) else {
-            return
-        }
-        joiner.firstAudio = (try? FFmpeg.load()).flatMap(SilentFrame.usualTrack).map { [$0] }
     }
 }

@@ -14,6 +14,14 @@ final class PlaylistWalk {
 
         var content: Content
         var playing: PlayingEntry
+        var coverArt: [UInt8]?
+        var isLocal: Bool
+
+        /// What it is, in words, if it has `tracks`.
+        func summary(tracks: [MediaTrack]) -> String {
+            guard case .frames = content else { return InputSummary.text(ofPictureShownFor: playing.length) }
+            return InputSummary.text(of: tracks, length: playing.length)
+        }
     }
 
     /// A list, and how many of its members were taken.
@@ -32,8 +40,6 @@ final class PlaylistWalk {
 
     /// How long a picture is shown unless its list says so.
     private static let pictureMicroseconds: Int64 = 10_000_000
-    /// A preview looks at so many members, and opens so many that are no pictures.
-    private static let previewLimits = (members: 100, media: 8)
 
     /// What messages call the inputs.
     let name: String
@@ -43,6 +49,7 @@ final class PlaylistWalk {
     private let roots: [Playlist.Member]
     private var levels: [Level]
     private var current: Playlist.Member?
+    private var currentPreview: PlaylistPreview?
     /// How much is still to be skipped before the start, and how much was.
     private var toSkip: Int64
     private var skipped: Int64 = 0
@@ -82,6 +89,7 @@ final class PlaylistWalk {
     func nextEntry() throws(StageError) -> Entry? {
         while !MediaInterrupt.isRequested, let member = takeMember() {
             current = member
+            currentPreview = nil
             counts.all += 1
             guard isPlayable(member, mayWait: !opener.isRepeating) else { continue }
             do throws(StageError) {
@@ -107,34 +115,25 @@ final class PlaylistWalk {
         }
         // The only input's failure is that of the command. A loop waits, unless its file has never played.
         let hasNeverPlayed = isAtOpening && !opener.isRepeating && !Playlist.isNamedList(current.location)
-        if levels.count == 1, roots.count == 1, !opener.waitsForMedia || hasNeverPlayed {
+        if isSingleFile, !opener.waitsForMedia || hasNeverPlayed {
             throw error
         }
         counts.failed += 1
         opener.report("\(error.message); skipped")
     }
 
-    /// Calls `body` with the tracks of the local files that come next, `nil` for a picture, until it returns false.
-    func preview(_ body: ([MediaTrack]?) -> Bool) {
-        var mediaCount = 0
-        let upcoming = levels.reversed().flatMap {
-            $0.members[$0.takenCount...].prefix(Self.previewLimits.members)
-        }
-        for member in upcoming.prefix(Self.previewLimits.members)
-        where MediaInput.isMediaFile(member.location) {
-            let source = try? opener.open(member, as: .frames).source
-            if case .picture = source {
-                guard body(nil) else { return }
-                continue
-            }
-            mediaCount += 1
-            if case .frames(let reader) = source, let format = try? reader.next()?.format,
-                !body(format.tracks)
-            {
-                return
-            }
-            if mediaCount == Self.previewLimits.media { return }
-        }
+    /// True while the only input plays, and is no list.
+    var isSingleFile: Bool { levels.count == 1 && roots.count == 1 }
+
+    /// A preview of the entries that follow the current one, and in a loop of those before it.
+    func preview() -> PlaylistPreview {
+        if let currentPreview { return currentPreview }
+        let later = levels.reversed().map { $0.members[$0.takenCount...] }
+        let earlier =
+            opener.options.rounds == 1 ? [] : levels.map { $0.members[..<max(0, $0.takenCount - 1)] }
+        let preview = PlaylistPreview((later + earlier).joined(), opener: opener)
+        currentPreview = preview
+        return preview
     }
 
     private func takeMember() -> Playlist.Member? {
@@ -190,7 +189,9 @@ final class PlaylistWalk {
         if let content, start != member.stop {
             toSkip = 0
             skipped = 0
-            return Entry(content: content, playing: playing(member, at: start, length: length))
+            return Entry(
+                content: content, playing: playing(member, at: start, length: length),
+                coverArt: opened.coverArt, isLocal: opened.isLocal)
         }
         if content == nil { start = min(start, length ?? 0) }
         guard start > member.start else {

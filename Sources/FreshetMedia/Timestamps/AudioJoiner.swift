@@ -8,10 +8,10 @@ import FreshetCore
 /// half a frame. Nothing adds up from join to join. Times are ticks of 27 MHz on the list's clock.
 struct AudioJoiner {
     private struct Track {
-        let track: MediaTrack
+        var track: MediaTrack
         let number: Int
-        /// True when its entry has no audio, and silence is made for it.
-        let isSilent: Bool
+        /// True while silence is made for it.
+        var isSilent: Bool
         /// Where its last frame ends.
         var end: Int64?
         /// What is added to its entry's times; `nil` until the entry's first frame.
@@ -20,12 +20,16 @@ struct AudioJoiner {
 
     /// The most that is left out or filled at a join.
     static let reach = MediaTime.ticksPerSecond / 10
+    /// Audio that is so far behind its video has paused or ended.
+    static let pauseLimit = MediaTime.ticksPerSecond / 2
     /// Containers round times to milliseconds.
     private static let tolerance = MediaTime.ticksPerSecond / 500
     /// A longer pause of the video is not filled.
     private static let longestFill = ClockFiller.longestGapMicroseconds * 27
     private static let silenceLimit = 16
 
+    /// The longest gap that is filled at a join.
+    var longestGap = AudioJoiner.reach
     private var tracks: [Track] = []
     /// The silence of the codings that were used last; `nil` where none can be made.
     private var silences: [(track: MediaTrack, frame: SilentFrame?)] = []
@@ -43,8 +47,8 @@ struct AudioJoiner {
     /// True when silence can be made for `track`.
     mutating func canSilence(_ track: MediaTrack) -> Bool { silence(like: track) != nil }
 
-    /// Goes on with the audio of `format`, whose tracks from number `firstSilent` on get silence.
-    mutating func begin(_ format: MediaFormat, firstSilent: Int, isNewEntry: Bool) {
+    /// Goes on with the audio of `format`, whose tracks with the numbers `silent` get silence.
+    mutating func begin(_ format: MediaFormat, silent: [Int], isNewEntry: Bool) {
         let numbers = format.tracks.indices.filter { format.tracks[$0].isAudio }
         let earlier = tracks
         let predecessors = TrackIdentity.predecessors(
@@ -52,10 +56,39 @@ struct AudioJoiner {
         tracks = zip(numbers, predecessors).map { number, predecessor in
             let former = predecessor.map { earlier[$0] }
             return Track(
-                track: format.tracks[number], number: number, isSilent: number >= firstSilent,
+                track: format.tracks[number], number: number, isSilent: silent.contains(number),
                 end: former?.end,
                 shift: isNewEntry ? nil : former?.shift)
         }
+    }
+
+    /// Where the track with `number` ends so far.
+    func end(of number: Int) -> Int64? { tracks.first { $0.number == number }?.end }
+
+    /// The track with `number` goes on with the coding of `track`.
+    mutating func replace(_ number: Int, with track: MediaTrack) {
+        if let index = tracks.firstIndex(where: { $0.number == number }) { tracks[index].track = track }
+    }
+
+    /// The numbers of the tracks whose own audio has not come near `time`, in an entry that begins at `start`.
+    func pausedTracks(at time: Int64, since start: Int64) -> [Int] {
+        tracks.filter { !$0.isSilent && time - max(start, $0.end ?? start) > AudioJoiner.pauseLimit }.map(
+            \.number)
+    }
+
+    /// Gives the track with `number` silence from where it ends, but not from long before `start`.
+    mutating func pause(_ number: Int, since start: Int64) {
+        guard let index = tracks.firstIndex(where: { $0.number == number }) else { return }
+        tracks[index].isSilent = true
+        tracks[index].shift = 0
+        if start - (tracks[index].end ?? .min / 2) > longestGap { tracks[index].end = start }
+    }
+
+    /// The track with `number` has its own audio again, which is joined to the silence like that of a new entry.
+    mutating func resume(_ number: Int) {
+        guard let index = tracks.firstIndex(where: { $0.number == number }) else { return }
+        tracks[index].isSilent = false
+        tracks[index].shift = nil
     }
 
     /// The frames to give for `sample`, an audio frame on the list's clock.
@@ -68,9 +101,11 @@ struct AudioJoiner {
             return [sample]
         }
         var frames: [Sample] = []
-        if tracks[index].shift == nil, let end = tracks[index].end, abs(time - end) <= 2 * AudioJoiner.reach {
+        if tracks[index].shift == nil, let end = tracks[index].end,
+            (-2 * AudioJoiner.reach...longestGap + AudioJoiner.reach).contains(time - end)
+        {
             if time - end < -length / 2 { return [] }
-            if time - end <= AudioJoiner.reach { frames = try fill(index, upTo: time) }
+            if time - end <= longestGap { frames = try fill(index, upTo: time) }
             let gap = time - (tracks[index].end ?? end)
             if abs(gap) <= length / 2 { tracks[index].shift = -gap }
         }
@@ -87,7 +122,7 @@ struct AudioJoiner {
     mutating func silence(upTo time: Int64) throws(StageError) -> [Sample] {
         var frames: [Sample] = []
         for index in tracks.indices where tracks[index].isSilent {
-            let longest = tracks[index].shift == nil ? AudioJoiner.reach : AudioJoiner.longestFill
+            let longest = tracks[index].shift == nil ? longestGap : AudioJoiner.longestFill
             if tracks[index].end.map({ time - $0 > longest }) ?? true { tracks[index].end = time }
             tracks[index].shift = 0
             frames += try fill(index, upTo: time)

@@ -30,8 +30,8 @@ final class MediaFormat: Sendable {
         var startMicroseconds: Int64 = 0
         /// How long before the start that was asked for playback starts, because a keyframe is there.
         var prerollMicroseconds: Int64 = 0
-        /// For an entry of a playlist: the list's first audio tracks, whose codecs its players expect.
-        var playlistAudio: [MediaTrack]?
+        /// True for an entry of a playlist, but not of a backup.
+        var isPlaylist = false
     }
 
     let entries: [Entry]

@@ -26,6 +26,10 @@ final class MediaTrack: @unchecked Sendable {
         var isTranscoded = false
         /// How much video an edit list hides between the first keyframe and the first picture that is shown.
         var hiddenMicroseconds: Int64 = 0
+        /// When the container says that the stream ends, in microseconds.
+        var statedEnd: Int64?
+        /// For a track of a playlist's entry: the list's track that it plays on.
+        var list: ListTrack?
     }
 
     /// FFmpeg's codec parameters; owned by this object.
@@ -61,6 +65,13 @@ final class MediaTrack: @unchecked Sendable {
             disposition: stream.pointee.disposition, metadata: ffmpeg.entries(stream.pointee.metadata),
             identifier: stream.pointee.id, sideData: MediaTrack.sideData(of: stream, types: kept))
         try self.init(ffmpeg, stream.pointee.codecpar, attributes)
+        let times = [stream.pointee.start_time, stream.pointee.duration]
+        // Matroska has only a tag for it.
+        if let tag = attributes.metadata.value("DURATION").flatMap(ParameterReader.seconds) {
+            self.attributes.statedEnd = tag.count / 1000
+        } else if times.allSatisfy({ ffmpeg.isClockTime($0, in: timeBase) }) {
+            self.attributes.statedEnd = times.map(microseconds).reduce(0, +)
+        }
         // A container's pixel aspect ratio overrides the codec's.
         let stated = PixelAspect(stream.pointee.sample_aspect_ratio)
         if stated.isStated {
@@ -72,6 +83,22 @@ final class MediaTrack: @unchecked Sendable {
     deinit {
         var parameters: UnsafeMutablePointer<AVCodecParameters>? = parameters
         ffmpeg.calls.avcodec_parameters_free(&parameters)
+    }
+
+    /// The same coding with other `attributes`.
+    func copy(with attributes: Attributes) throws(StageError) -> MediaTrack {
+        let copy = try MediaTrack(ffmpeg, parameters, attributes)
+        copy.inBandConfiguration = inBandConfiguration
+        return copy
+    }
+
+    /// The same coding with the language and the role of `model`, and on the same track of its playlist.
+    func standingIn(for model: MediaTrack) throws(StageError) -> MediaTrack {
+        var attributes = attributes
+        attributes.metadata = model.attributes.metadata
+        attributes.disposition = model.attributes.disposition
+        attributes.list = model.attributes.list
+        return try copy(with: attributes)
     }
 
     /// The side data of `stream` that are of one of `types`.
@@ -98,6 +125,8 @@ final class MediaTrack: @unchecked Sendable {
 
     /// False for subtitles, data and cover art, whose times say nothing about the medium's clock.
     var movesClock: Bool { isPlayed && !isAttachedPicture }
+    /// True for video that has begun, and is no cover art.
+    var isMovingPicture: Bool { isVideo && !isAttachedPicture && isKnown }
     /// True for video that states a believable frame rate.
     var hasFrameRate: Bool {
         attributes.frameRate.den > 0
@@ -148,15 +177,10 @@ final class MediaTrack: @unchecked Sendable {
         return Int64(parameters.pointee.frame_size) * 1_000_000 / Int64(parameters.pointee.sample_rate)
     }
 
-    /// Degrees by which a player turns the picture clockwise, from 0 to 359.
-    var rotation: Int {
-        guard let matrix = attributes.sideData.first(where: { $0.type == AV_PKT_DATA_DISPLAYMATRIX })?.bytes,
-            matrix.count >= 36
-        else { return 0 }
-        let angle = matrix.withUnsafeBytes {
-            ffmpeg.calls.av_display_rotation_get($0.bindMemory(to: Int32.self).baseAddress)
-        }
-        return angle.isFinite ? (360 - Int(angle.rounded())) % 360 : 0
+    /// How a player turns the picture.
+    var orientation: Orientation {
+        let matrix = attributes.sideData.first { $0.type == AV_PKT_DATA_DISPLAYMATRIX }
+        return matrix?.bytes.withUnsafeBytes(Orientation.init(displayMatrix:)) ?? .upright
     }
 
     /// The part of the extradata that a decoder needs. FLAC's STREAMINFO also has the file's length and checksum.
@@ -173,7 +197,7 @@ final class MediaTrack: @unchecked Sendable {
         return one.codec_type == two.codec_type && one.codec_id == two.codec_id && one.width == two.width
             && one.height == two.height && one.sample_rate == two.sample_rate
             && one.ch_layout.nb_channels == two.ch_layout.nb_channels && configuration == other.configuration
-            && inBandConfiguration == other.inBandConfiguration && rotation == other.rotation
+            && inBandConfiguration == other.inBandConfiguration && orientation == other.orientation
             && pixelAspect == other.pixelAspect
     }
 

@@ -39,14 +39,17 @@ struct TrackIdentity: Equatable {
             ?? audio.first { $0.identity.role == .alternative } ?? audio.first
     }
 
-    /// For each of `tracks`, the index of the one in `earlier` that it continues: the same track, else the next one of
-    /// its identity, else the next one of its kind. Only tracks that `fit` each other are paired.
+    /// For each of `tracks`, the index of the one in `earlier` that it continues: the same track, else the one on the
+    /// same track of a playlist, else the next one of its identity, else the next one of its kind. Only tracks that `fit`
+    /// each other are paired.
     static func predecessors(
         of tracks: [MediaTrack], in earlier: [MediaTrack],
         fit: (MediaTrack, MediaTrack) -> Bool = { _, _ in true }
     ) -> [Int?] {
         let rules: [(MediaTrack, MediaTrack) -> Bool] = [
-            { $0 === $1 }, { $0.identity == $1.identity },
+            { $0 === $1 },
+            { $0.attributes.list != nil && $0.attributes.list?.number == $1.attributes.list?.number },
+            { $0.identity == $1.identity },
             { $0.kind == $1.kind && $0.identity.role == $1.identity.role }, { $0.kind == $1.kind },
         ]
         var found = [Int?](repeating: nil, count: tracks.count)

@@ -16,6 +16,7 @@ final class Encoder {
     /// The filters, and what they were made for.
     private var graph: FilterGraph?
     private var graphInput: [Int32] = []
+    private var graphSource: MediaTrack?
     /// Where the last decoded frame ends, in microseconds; and the last time given to the encoder.
     private var expectedTime: Int64?
     private var lastTime = Int64.min
@@ -24,6 +25,7 @@ final class Encoder {
     /// A source whose times count samples, and have lost their meaning since its sample rate has changed (chained Ogg).
     private var untimedSource: MediaTrack?
     private var drift = SampleDrift()
+    private var constantRate: ConstantFrameRate?
 
     /// An encoder for the frames of `source`.
     init(_ encoding: Encoding, of source: MediaTrack) throws(StageError) {
@@ -68,6 +70,9 @@ final class Encoder {
         var code = ffmpeg.calls.avcodec_open2(context, codec, &settings.pointer)
         if code >= 0 { code = ffmpeg.calls.avcodec_parameters_from_context(track.parameters, context) }
         if code < 0 { throw failure(code) }
+        if encoding.isUniform {
+            constantRate = try ConstantFrameRate(period: AVRational(num: rate.den, den: rate.num), ffmpeg)
+        }
     }
 
     deinit {
@@ -94,11 +99,13 @@ final class Encoder {
         let known = frame.pointee
         let input = [
             known.format, known.width, known.height, rate, known.ch_layout.nb_channels,
-            Int32(truncatingIfNeeded: known.ch_layout.u.mask), Int32(source.rotation),
+            Int32(truncatingIfNeeded: known.ch_layout.u.mask),
         ]
+        let isOtherVideo = encoding.isVideo && source !== graphSource && !isFiltered(like: source)
+        graphSource = source
         // The filters fill a short gap in the audio with silence; a long one stays a gap.
         let hasDrifted = !encoding.isVideo && drift.isTooLarge(at: time, of: source, frame: known)
-        if input != graphInput || hasDrifted
+        if input != graphInput || isOtherVideo || hasDrifted
             || (!encoding.isVideo && abs(time - (expectedTime ?? time)) > 1_000_000)
         {
             try filter(nil, ready: &ready)
@@ -126,27 +133,37 @@ final class Encoder {
         try send(nil, ready: &ready)
     }
 
+    /// True when the filters for the last source are right for the video `source` too.
+    private func isFiltered(like source: MediaTrack) -> Bool {
+        graphSource?.isCoded(like: source) == true
+            && graphSource?.parameters.pointee.field_order == source.parameters.pointee.field_order
+    }
+
     private func videoFilters(_ frame: AVFrame, _ source: MediaTrack) -> [String] {
-        let isInterlaced = ![AV_FIELD_UNKNOWN, AV_FIELD_PROGRESSIVE].contains(
-            source.parameters.pointee.field_order)
-        let size = "\(encoding.width):\(encoding.height)"
+        let stated = source.parameters.pointee
+        let isInterlaced = ![AV_FIELD_UNKNOWN, AV_FIELD_PROGRESSIVE].contains(stated.field_order)
         // VP8, VP9, AV1 and MJPEG may change their size at any keyframe, without a new track.
-        let isResized =
-            frame.width != source.parameters.pointee.width || frame.height != source.parameters.pointee.height
-        if isResized {
+        let isResized = frame.width != stated.width || frame.height != stated.height
+        if isResized, !encoding.isUniform {
             notice = "the video changes its size; it is scaled to fit \(encoding.width)x\(encoding.height)"
         }
-        let turns = [90: ["transpose=clock"], 180: ["hflip", "vflip"], 270: ["transpose=cclock"]]
-        return [
+        let orientation = source.orientation
+        var size = (width: encoding.width, height: encoding.height)
+        if isResized || encoding.isUniform {
+            let aspect = Double(frame.width) * source.pixelAspect.value / Double(frame.height)
+            size = encoding.shape.size(fitting: orientation.isTransposed ? 1 / aspect : aspect)
+        }
+        let stored =
+            orientation.isTransposed ? "\(size.height):\(size.width)" : "\(size.width):\(size.height)"
+        var filters = [
             "buffer=video_size=\(frame.width)x\(frame.height):pix_fmt=\(frame.format):time_base=1/1000000"
         ]
-            + (isInterlaced ? ["yadif=deint=interlaced"] : []) + (turns[source.rotation] ?? [])
-            + (isResized
-                ? [
-                    "scale=\(size):out_range=tv:force_original_aspect_ratio=decrease:force_divisible_by=2",
-                    "pad=\(size):-1:-1",
-                ] : ["scale=\(size):out_range=tv"])
-            + ["format=yuv420p", "buffersink"]
+        if isInterlaced { filters.append("yadif=deint=interlaced") }
+        filters += ["scale=\(stored):out_range=tv", "format=yuv420p"] + orientation.filters
+        if size != (encoding.width, encoding.height) {
+            filters.append("pad=\(encoding.width):\(encoding.height):-1:-1")
+        }
+        return filters + ["buffersink"]
     }
 
     /// Gives `frame` a layout that the resampler takes: the usual one where it has none, and the standard order.
@@ -204,26 +221,38 @@ final class Encoder {
 
     private func filter(_ frame: UnsafeMutablePointer<AVFrame>?, ready: inout [Sample]) throws(StageError) {
         try graph?.filter(frame) { frame, base throws(StageError) in
-            let time = ffmpeg.calls.av_rescale_q(frame.pointee.pts, base, encoding.timeBase)
-            // A source with more pictures than the fixed rate has loses some.
-            if encoding.hasFixedFrameRate, time < lastTime { return }
-            // Encoders refuse times that do not rise.
-            lastTime = max(time, lastTime + 1)
-            frame.pointee.pts = lastTime
-            // The source's keyframes are not forced on the encoder.
-            frame.pointee.pict_type = AV_PICTURE_TYPE_NONE
-            if encoding.isVideo {
-                frame.pointee.sample_aspect_ratio = context.pointee.sample_aspect_ratio
-                let shown = ffmpeg.calls.av_rescale_q(lastTime, encoding.timeBase, .microseconds)
-                if shown >= keyframeDeadline {
-                    frame.pointee.pict_type = AV_PICTURE_TYPE_I
-                    keyframeDeadline =
-                        encoding.isRendition ? .max : shown + Encoder.keyframeIntervalMicroseconds
-                }
+            guard var rate = constantRate else {
+                return try send(frame, at: frame.pointee.pts, in: base, ready: &ready)
             }
-            try send(frame, ready: &ready)
+            let time = ffmpeg.calls.av_rescale_q(frame.pointee.pts, base, .microseconds)
+            try rate.take(frame, at: time) { frame, time throws(StageError) in
+                try send(frame, at: time, in: .microseconds, ready: &ready)
+            }
+            constantRate = rate
         }
         if frame == nil { (graph, graphInput) = (nil, []) }
+    }
+
+    private func send(
+        _ frame: UnsafeMutablePointer<AVFrame>, at time: Int64, in base: AVRational, ready: inout [Sample]
+    ) throws(StageError) {
+        let time = ffmpeg.calls.av_rescale_q(time, base, encoding.timeBase)
+        // A source with more pictures than the fixed rate has loses some.
+        if encoding.hasFixedFrameRate, time < lastTime { return }
+        // Encoders refuse times that do not rise.
+        lastTime = max(time, lastTime + 1)
+        frame.pointee.pts = lastTime
+        // The source's keyframes are not forced on the encoder.
+        frame.pointee.pict_type = AV_PICTURE_TYPE_NONE
+        if encoding.isVideo {
+            frame.pointee.sample_aspect_ratio = context.pointee.sample_aspect_ratio
+            let shown = ffmpeg.calls.av_rescale_q(lastTime, encoding.timeBase, .microseconds)
+            if shown >= keyframeDeadline {
+                frame.pointee.pict_type = AV_PICTURE_TYPE_I
+                keyframeDeadline = encoding.isRendition ? .max : shown + Encoder.keyframeIntervalMicroseconds
+            }
+        }
+        try send(frame, ready: &ready)
     }
 
     private func send(_ frame: UnsafeMutablePointer<AVFrame>?, ready: inout [Sample]) throws(StageError) {

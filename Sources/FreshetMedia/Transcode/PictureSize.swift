@@ -24,6 +24,9 @@ package struct PictureSize: Equatable, Sendable {
         (width, height) = (numbers.count == 2 ? numbers[0] : nil, numbers[numbers.count - 1])
     }
 
+    /// The even size of the frame to fit; `nil` for a height alone.
+    var frame: VideoShape? { width.map { VideoShape(width: Int32($0 & ~1), height: Int32(height & ~1)) } }
+
     /// The even size of a picture that has `source`.
     func fitting(_ source: (width: Int32, height: Int32)) -> (width: Int32, height: Int32) {
         let factor = min(

@@ -5,7 +5,7 @@ package import FreshetCore
 package struct TranscodeOptions: Sendable {
     /// Which tracks.
     package enum Mode: String, Sendable, CaseIterable {
-        /// Those that the container cannot carry, and audio that changes its codec in a playlist.
+        /// Those that the container cannot carry, and those that differ from the rest of their playlist.
         case auto
         case off
         /// All video and audio.
@@ -79,29 +79,21 @@ package struct TranscodeOptions: Sendable {
         return wanted.filter {
             let track = format.tracks[$0]
             let needsAAC = prefersAAC && format.medium.hasAAC && track.aacFraming == nil
-            let differs = playlistAudio(for: $0, of: format, in: container) != nil
+            let differs = container.isTransportStream && track.attributes.list?.matches(track) == false
             return
-                (mode == .all || needsAAC || differs || !container.carries(track)
-                || TranscodeOptions.isCut(track))
+                (mode == .all || needsAAC || differs || TranscodeOptions.isNeeded(for: track, in: container))
                 && Decoder.exists(for: track.codec, track.ffmpeg)
         }
     }
 
-    /// What gives audio track number `index` the codec that its playlist has begun with, and so that track's PID. `nil`
-    /// if it has that codec, or there is no such encoder.
-    func playlistAudio(for index: Int, of format: MediaFormat, in container: MediaContainer) -> Encoding
-        .AudioMatch?
-    {
-        let track = format.tracks[index]
-        guard mode == .auto, container.isTransportStream, track.isAudio,
-            let first = format.medium.playlistAudio,
-            let model = format.predecessors(in: first)[index].map({ first[$0] })
-        else { return nil }
-        let codec = container.carries(model) ? model.codec : AV_CODEC_ID_AAC
-        guard codec != track.codec, let name = SilentFrame.encoderName(for: codec),
-            track.ffmpeg.calls.avcodec_find_encoder_by_name(name) != nil
-        else { return nil }
-        return Encoding.AudioMatch(encoder: name, sampleRate: model.parameters.pointee.sample_rate)
+    /// True when `container` cannot show a copy of `track` as the input does.
+    static func isNeeded(for track: MediaTrack, in container: MediaContainer) -> Bool {
+        !container.carries(track) || isCut(track) || isTurned(track, in: container)
+    }
+
+    /// True for video whose rotation `container` would lose.
+    static func isTurned(_ track: MediaTrack, in container: MediaContainer) -> Bool {
+        track.orientation != .upright && !container.keepsRotation
     }
 
     /// True for video of which a copy would show more than half a second that an edit list hides.

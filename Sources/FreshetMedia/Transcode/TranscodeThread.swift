@@ -119,6 +119,7 @@ package final class TranscodeThread {
         (self.ffmpeg, packer) = (ffmpeg, FramePacker(ffmpeg))
         // Safe to send: only the thread touches the transcoder once it runs.
         nonisolated(unsafe) let transcoder = Transcoder(options, for: container, into: QueueWriter(output))
+        transcoder.reportsSlowness = true
         guard format != nil else {
             worker = .bytes(
                 try RemuxWorker(

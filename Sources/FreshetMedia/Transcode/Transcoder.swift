@@ -12,8 +12,11 @@ final class Transcoder: FrameWriter {
         var decoder: Decoder
         var encoder: Encoder
         var pause = AudioPause()
+        var speed = EncodingSpeed()
     }
 
+    /// True to report video that is transcoded more slowly than it plays.
+    var reportsSlowness = false
     private let options: TranscodeOptions
     private let container: MediaContainer
     private let videoEncoders: [String]
@@ -23,8 +26,7 @@ final class Transcoder: FrameWriter {
     private var jobs: [Job?] = []
     /// Encoders need times that never go back.
     private var timeline = Timeline()
-    /// For each audio track of a playlist: where its last frame ends, in microseconds.
-    private var audioEnds: [Int64?] = []
+    private var trimmer = JoinTrimmer()
     private var reported: Set<String> = []
     private var isWanted = true
 
@@ -84,47 +86,74 @@ final class Transcoder: FrameWriter {
                 next[index] = old
                 continue
             }
-            let encoding = try Encoding(
-                for: source, in: container, options, videoEncoders: videoEncoders,
-                matching: options.playlistAudio(for: index, of: format, in: container))
-            let encoder: Encoder
-            if let old, old.encoder.encoding == encoding {
-                encoder = old.encoder
-            } else {
-                encoder = try Encoder(encoding, of: source)
-            }
             next[index] = Job(
                 source: source,
                 decoder: try Decoder(
                     source.ffmpeg, source, threadCount: source.isVideo ? CodecThreads.count() : 1),
-                encoder: encoder)
+                encoder: try encoder(for: source, after: old?.encoder))
         }
         for (index, job) in jobs.enumerated() {
             guard let job, !next.contains(where: { $0?.decoder === job.decoder }) else { continue }
             try run(job, nil, track: index, endsEncoder: !next.contains { $0?.encoder === job.encoder })
         }
         (self.format, jobs) = (format, next)
-        audioEnds = predecessors.map { $0.flatMap { audioEnds[$0] } }
+        trimmer.begin(predecessors: predecessors)
         let running = jobs.compactMap { $0 }
-        if !running.isEmpty {
-            let changes = running.map {
-                "\($0.source.name) to \($0.source.ffmpeg.codecName($0.encoder.track.codec))"
-            }
-            var reason = ": \(container.name) cannot carry \(running.count == 1 ? "it" : "them")"
-            if running.contains(where: { TranscodeOptions.isCut($0.source) }) {
-                reason =
-                    ": the input is cut between keyframes, and a copy would show the part that is cut off"
-            } else if running.allSatisfy({ container.carries($0.source) }) {
-                reason =
-                    format.medium.playlistAudio == nil
-                    ? ": not every player decodes it"
-                    : ": players of a playlist follow only its first audio codec"
-            }
-            if options.mode != .auto { reason = "" }
-            try report("transcoding \(changes.joined(separator: " and "))\(reason)")
-        }
+        try reportTranscoding(running)
         if let notice = options.unusedRates(encoded: running.map(\.source)) { try report(notice) }
         try giveFormat()
+    }
+
+    /// The encoder for `source`, which is `former` if that can go on.
+    private func encoder(for source: MediaTrack, after former: Encoder?) throws(StageError) -> Encoder {
+        var encoding = try Encoding(for: source, in: container, options, videoEncoders: videoEncoders)
+        guard let former else { return try Encoder(encoding, of: source) }
+        if options.mode == .all, source.isAudio, source.attributes.list != nil { encoding = former.encoding }
+        let isRelabelled =
+            source.isAudio && source.identity.language != nil && source.identity != former.track.identity
+        return former.encoding == encoding && !isRelabelled ? former : try Encoder(encoding, of: source)
+    }
+
+    /// Tells which tracks are re-encoded, with one notice for each reason.
+    private func reportTranscoding(_ running: [Job]) throws(StageError) {
+        let reasons = running.map { options.mode == .auto ? reason(toTranscode: $0.source) : "" }
+        for (index, reason) in reasons.enumerated() where reasons.firstIndex(of: reason) == index {
+            let changes = zip(running, reasons).filter { $1 == reason }.map { job, _ in
+                let track = job.encoder.track
+                return job.source.codec == track.codec && track.isAudio && options.mode == .auto
+                    ? "audio from \(job.source.coding) to \(track.coding)"
+                    : "\(job.source.name) to \(track.ffmpeg.codecName(track.codec))"
+            }
+            let ending = reason.hasSuffix("carry") ? changes.count == 1 ? " it" : " them" : ""
+            try report("transcoding \(changes.joined(separator: " and "))\(reason)\(ending)")
+        }
+    }
+
+    private func reason(toTranscode source: MediaTrack) -> String {
+        if TranscodeOptions.isCut(source) {
+            return ": the input is cut between keyframes, and a copy would show the part that is cut off"
+        }
+        if !container.carries(source) { return ": \(container.name) cannot carry" }
+        if TranscodeOptions.isTurned(source, in: container) {
+            return ": \(container.name) cannot carry its \(source.orientation.text)"
+        }
+        return source.attributes.list == nil
+            ? ": not every player decodes it" : ": players follow only one format in a playlist"
+    }
+
+    /// Reports it when the work on the frames up to `sample` has taken longer than they play.
+    private func checkSpeed(of sample: Sample, track: Int, microseconds: Int64) throws(StageError) {
+        guard let source = jobs[track]?.source else { return }
+        let time = source.microseconds(sample.packet.pointee.dts)
+        let subject = "this machine is too slow to transcode \(source.coding)"
+        guard let percent = jobs[track]?.speed.note(frameAt: time, duration: microseconds),
+            reported.insert(subject).inserted
+        else { return }
+        let remedy = options.mode == .all ? "a smaller --size" : "--transcode all with a smaller --size"
+        try give(
+            .notice(
+                "\(subject): it reaches \(percent) % of real time, so the stream stalls; "
+                    + "convert the input beforehand, or use \(remedy)"))
     }
 
     /// An encoder would keep the last audio before a pause until the pause is over. It is drained, and a new one follows.
@@ -154,6 +183,7 @@ final class Transcoder: FrameWriter {
     private func run(_ job: Job, _ sample: Sample?, track: Int, endsEncoder: Bool = false) throws(StageError)
     {
         var (job, ready) = (job, [Sample]())
+        let start = SilenceTimeout.now()
         let isIntact = try job.decoder.decode(sample) { frame throws(StageError) in
             // The last frames of a decoder keep their encoder, which the next format may share.
             if sample != nil, let encoding = job.encoder.encoding.adapted(to: frame, of: job.source) {
@@ -164,6 +194,9 @@ final class Transcoder: FrameWriter {
                 try giveFormat()
             }
             try job.encoder.encode(frame, of: job.source, ready: &ready)
+        }
+        if let sample, reportsSlowness, job.source.isVideo {
+            try checkSpeed(of: sample, track: track, microseconds: (SilenceTimeout.now() - start) / 1000)
         }
         if endsEncoder { try job.encoder.finish(ready: &ready) }
         if !isIntact { try report("\(job.source.name) frames that cannot be decoded are left out") }
@@ -180,15 +213,8 @@ final class Transcoder: FrameWriter {
         }
     }
 
-    /// An encoder adds priming and padding to an entry of a playlist. The frames that then overlap are left out.
     private func give(_ sample: Sample, of track: MediaTrack) throws(StageError) {
-        if track.isAudio, format.medium.playlistAudio != nil, track.hasEqualFrames {
-            let start = track.microseconds(sample.packet.pointee.pts)
-            let overlap = (audioEnds[sample.track] ?? start) - start
-            if overlap > track.frameMicroseconds / 2, overlap * 27 <= 2 * AudioJoiner.reach { return }
-            audioEnds[sample.track] = start + track.frameMicroseconds
-        }
-        try give(.frame(sample))
+        if !format.medium.isPlaylist || trimmer.admits(sample, of: track) { try give(.frame(sample)) }
     }
 
     private func report(_ notice: String) throws(StageError) {

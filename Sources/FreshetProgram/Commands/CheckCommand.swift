@@ -1,8 +1,10 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
+import FreshetNet
 import FreshetService
 
-/// `freshet check FILE [name=value …]`: checks a pipeline and draws it.
+/// `freshet check FILE [name=value …]`: checks a pipeline and draws it, or lists what a folder plays.
 enum CheckCommand {
     /// The command.
     static var command: Command {
@@ -10,6 +12,9 @@ enum CheckCommand {
         return Command(
             name: "check", syntax: { syntax },
             run: { words throws(PipelineError) in
+                if let path = words.first, FolderCheck.isFolder(path) {
+                    return try check(folder: path, Array(words.dropFirst()))
+                }
                 // A pipe can be read only once, and is taken for a pipeline.
                 guard let path = words.first, TextFile.isRegular(path),
                     let text = try? ServeCommand.read(path),
@@ -21,10 +26,14 @@ enum CheckCommand {
 
     private static var syntax: CommandSyntax {
         CommandSyntax(
-            name: "check", summary: "Check a pipeline or a service file and draw it, without running it",
-            forms: ["FILE [name=value ...]", "STAGE name=value ! STAGE ..."],
+            name: "check",
+            summary: "Check a pipeline, a service file or a folder of media, without running it",
+            forms: ["FILE [name=value ...]", "STAGE name=value ! STAGE ...", "FOLDER"],
             operands: [RunCommand.operand],
-            examples: ["freshet check Pipelines/watch.json5 rtp://239.77.1.1:5004 out=show.ts"])
+            examples: [
+                "freshet check Pipelines/watch.json5 rtp://239.77.1.1:5004 out=show.ts",
+                "freshet check media",
+            ])
     }
 
     private static func run(
@@ -59,12 +68,36 @@ enum CheckCommand {
         if !options.isQuiet { Terminal.print(PipelineDiagram.draw(pipeline, masksSecrets: true)) }
         // An example's file is not missed.
         if examples.isEmpty {
+            if !options.isQuiet { list(folders: pipeline.inputFolders) }
             var warnings = PipelineWarnings()
             warnings.add(pipeline, of: description.name)
             warn(warnings.lines)
             command.warnOfMissingPacer(in: pipeline, arguments)
         }
         return CommandLineTool.Status.done
+    }
+
+    private static func check(folder path: String, _ words: [String]) throws(PipelineError) -> Int32 {
+        if let word = words.first(where: { $0 != "--quiet" }) {
+            throw .usage("check takes only --quiet with a folder, not '\(word)'")
+        }
+        do throws(StageError) { try list(folder: path, isQuiet: !words.isEmpty) } catch {
+            throw PipelineError(error, at: nil)
+        }
+        return CommandLineTool.Status.done
+    }
+
+    /// Prints what each of `folders` plays and leaves out. One that plays nothing gets a warning.
+    static func list(folders: [String]) {
+        var seen: Set<String> = []
+        for path in folders where seen.insert(path).inserted {
+            do throws(StageError) { try list(folder: path, isQuiet: false) } catch { warn([error.message]) }
+        }
+    }
+
+    private static func list(folder path: String, isQuiet: Bool) throws(StageError) {
+        let count = try FolderCheck.run(path) { if !isQuiet { Terminal.print(SafeText.escaped($0)) } }
+        if count == 0 { throw .failure("\(path) has nothing that can be played") }
     }
 
     /// Prints `warnings`, also with `--quiet`.

@@ -43,7 +43,10 @@ enum ServeCommand {
         }
         let configuration = try ServiceConfiguration(path: path, read: read)
         let saved = try configuration.checkSavedChanges()
-        if words.isEmpty { Terminal.print(saved.lines.joined(separator: "\n")) }
+        if words.isEmpty {
+            Terminal.print(saved.lines.joined(separator: "\n"))
+            CheckCommand.list(folders: configuration.inputFolders)
+        }
         CheckCommand.warn(configuration.warnings + saved.warnings)
         return CommandLineTool.Status.done
     }

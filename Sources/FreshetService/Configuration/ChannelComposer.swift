@@ -21,8 +21,8 @@ struct ChannelComposer {
     private let pushTargets: [String]
     private let targets: [String]
 
-    /// Composes the stages.
-    init(_ options: ChannelOptions) throws(PipelineError) {
+    /// Composes the stages. A stream that they remux has `title` as its service name.
+    init(_ options: ChannelOptions, title: String) throws(PipelineError) {
         self.options = options
         pushTargets = options.destinations.map(\.text).filter(URLParts.isPushed)
         targets = options.destinations.map(\.text).filter { !URLParts.isPushed($0) }
@@ -36,7 +36,8 @@ struct ChannelComposer {
             throw .usage("with http: false it needs to, record or tree")
         }
         let parameters = try PipelineParameters(
-            of: form.description, given: source(of: form) + settings(of: form) + outputs)
+            of: form.description,
+            given: source(of: form) + settings(of: form) + outputs + [("channel.title", title)])
         stages = try parameters.resolvedStages()
         allowsPlain = parameters.isGiven("plain")
         if form == .relay, !isMember, !isPlayed, options.recording.isEmpty, targets.isEmpty,

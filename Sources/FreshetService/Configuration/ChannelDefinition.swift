@@ -123,7 +123,7 @@ struct ChannelDefinition: Sendable {
         if let pipeline, let read = reader {
             plan = try ChannelPlan(name, pipeline: pipeline, &settings, read: read)
         } else {
-            plan = try ChannelPlan(name, at: location, &settings, rule: rule)
+            plan = try ChannelPlan(name, title: title, at: location, &settings, rule: rule)
         }
         publishKey = try PublishSettings.key(key, of: name, at: location, plan: plan)
         try ChannelDefinition.check(plan, isOnDemand: linger != nil, at: location)

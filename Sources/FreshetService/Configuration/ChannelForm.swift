@@ -20,7 +20,8 @@ enum ChannelForm: String, CaseIterable {
 
     /// The names of all options that a channel may have beside its source and outputs.
     static let settingNames = Set(allCases.flatMap { $0.description.parameters.map(\.name) })
-        .subtracting(["source", "input", "to", "output", "http"]).filter { !$0.contains(".") }.sorted()
+        .subtracting(["source", "input", "to", "output", "http"]).filter { !$0.contains(".") }
+        .sorted()
 
     /// The options that take any text, for which `true` and `false` have no meaning.
     static let textNames = Set(

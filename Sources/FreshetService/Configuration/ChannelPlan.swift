@@ -27,7 +27,10 @@ struct ChannelPlan: Sendable {
     private(set) var treeTokens: [[String]] = []
 
     /// The plan of a channel with `source`, `to`, `record` and the options of the commands, which `rule` restricts.
-    init(_ name: String, at location: SourceLocation, _ settings: inout Settings, rule: FolderRule?)
+    init(
+        _ name: String, title: String, at location: SourceLocation, _ settings: inout Settings,
+        rule: FolderRule?
+    )
         throws(PipelineError)
     {
         labels = try ChannelLabels(&settings)
@@ -35,7 +38,7 @@ struct ChannelPlan: Sendable {
         var options = try ChannelOptions(name, at: location, &settings)
         if let rule { try options.restrict(by: rule) }
         do throws(PipelineError) {
-            let composer = try ChannelComposer(options)
+            let composer = try ChannelComposer(options, title: title)
             pipeline = try Pipeline(
                 name: name, resolved: composer.stages, allowsPlain: composer.allowsPlain,
                 registry: StageRegistry())

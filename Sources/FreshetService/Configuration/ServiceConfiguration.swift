@@ -183,6 +183,9 @@ package struct ServiceConfiguration: Sendable {
         return "\(name) \(statePath == defaultStatePath ? "true" : statePath ?? "false")"
     }
 
+    /// The folders that the file's channels play.
+    package var inputFolders: [String] { channels.flatMap(\.plan.pipeline.inputFolders) }
+
     /// What cannot run as it is, for `freshet check`. It looks at files and looks up names.
     package var warnings: [String] {
         var warnings = PipelineWarnings()

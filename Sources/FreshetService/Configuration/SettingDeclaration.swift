@@ -229,7 +229,8 @@ extension [SettingDeclaration] {
                 + "`tree`."),
         Element(
             "title", .parts([.announcement]),
-            "The title in the dashboard and in `/channels.m3u`. The default is the channel's name."),
+            "The title in the dashboard and in `/channels.m3u`, and the service name of a stream that the channel remuxes. "
+                + "The default is the channel's name."),
         Element("logo", .live, "The channel's `tvg-logo` in `/channels.m3u`."),
         Element("group", .live, "The channel's `group-title` in `/channels.m3u`."),
         Element("number", .live, "The channel's `tvg-chno` in `/channels.m3u`."),

@@ -21,6 +21,12 @@ public struct Outcome: Sendable, CustomStringConvertible {
             + (errors.isEmpty ? "" : "\n  stderr: \(errors.prefix(2500))")
     }
 
+    /// The lines of standard error, but not the one in which `send` describes its input.
+    public var complaints: [String] {
+        errorLines.map { String($0) }.filter {
+            !$0.hasPrefix("freshet: the input is ") && !$0.hasPrefix("freshet: entry 1 of ")
+        }
+    }
     /// The lines of standard error.
     public var errorLines: [Substring] { errors.split(separator: "\n") }
 }

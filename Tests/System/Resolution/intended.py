@@ -11,6 +11,10 @@ HELP = [
     (".*", r"\+ --(segment-align|overwrite) ", "a recording has --segment-align, and record has --overwrite"),
     ("pipelines/record.json5", r"- --format NAME ", "the short help of record's file has one option too many for a screen"),
     (".*", r". dscp=N ", "dscp= also marks NACKs, retransmissions and a tree's traffic"),
+    ("send", r". (--title|--start) ", "send has --title, and --start takes minutes and seconds"),
+    (r".*\.json5", r"\+ --channel.title ", "the parts for channels get the title"),
+    (r"channel-restream\.json5", r"- --multicast ", "the title takes a line of the short help of that part"),
+    (".*", r". --transcode ", "--transcode auto matches all tracks of a playlist"),
     ("send", r". (INPUT|--latency) ", "send's help says that it receives a stream URL"),
     ("relay", rf"\+ (--({TREE_OPTIONS}) |freshet relay .* --name )", "relay has the options of a tree's source"),
     ("relay", r". --(to|announce|smoothing|children|token-file) ", "relay's help says how an option applies to its tree"),
@@ -23,6 +27,11 @@ def in_help(subject, line):
 
 
 def in_case(case, old, new):
+    plain = re.sub(r" (fill-tracks=false|program=\S+)", "", new.output)
+    if plain != new.output:
+        new = dataclasses.replace(new, output=plain)
+        reason = "a channel's title is its service name, and --transcode off adds no tracks to a playlist"
+        return reason if old == new else in_case(case, old, new)
     new = dataclasses.replace(new, output=re.sub("require-token=(true|false)", "require-token=***", new.output))
     if old == new:
         return "the flag require-token is no longer masked as a secret"

@@ -73,7 +73,7 @@ struct FilterTests {
             "send", TestMedia.clip("clip.mp4"), "--to", place.url(), "--speed", "4", "--mux-rate", "2M",
             "--filter", dropNulls,
             within: 120)
-        #expect(sent.status == 0 && sent.errors.isEmpty, "\(sent)")
+        #expect(sent.status == 0 && sent.complaints.isEmpty, "\(sent)")
         #expect(try await recorder.end().status == 0)
         let stream = try TransportStream(scratch.file("a.ts"))
         #expect(

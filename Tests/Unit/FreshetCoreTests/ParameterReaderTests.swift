@@ -115,4 +115,22 @@ import Testing
             #expect(Bool(false))
         } catch { #expect(error.message == "send: ttl must be a whole number from 0 to 255, not 'x'") }
     }
+
+    @Test func `two fields are minutes and seconds in a position, and else refused with both readings`()
+        throws
+    {
+        let parameter = StageParameter("time", .seconds, default: "", "")
+        #expect(
+            try ParameterReader.read("12:30", as: parameter.asPosition(), of: "") == .duration(.seconds(750)))
+        #expect(
+            try ParameterReader.read("90:00.5", as: parameter.asPosition(), of: "")
+                == .duration(.milliseconds(5_400_500)))
+        #expect(throws: StageError.self) {
+            try ParameterReader.read("1:60", as: parameter.asPosition(), of: "")
+        }
+        let error = #expect(throws: StageError.self) {
+            try ParameterReader.read("12:30", as: parameter, of: "send")
+        }
+        #expect(error?.message.hasSuffix("write 12m30s or 12h30m") == true)
+    }
 }

@@ -50,7 +50,7 @@ final class Clips {
         return String(decoding: output, as: UTF8.self)
     }
 
-    private static func execute(_ program: String, _ arguments: [String]) throws -> Data {
+    static func execute(_ program: String, _ arguments: [String]) throws -> Data {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         process.arguments = [program] + arguments
@@ -240,5 +240,39 @@ extension Recorder.Options {
         var options = Recorder.Options(path: path)
         options.transcoding = .off
         return options
+    }
+}
+
+extension Clips {
+    /// What a sender makes of `options`, and what it tells.
+    func send(_ options: MediaInput.Options, _ transcoding: TranscodeOptions = .auto) throws -> (
+        path: String, notices: [String]
+    ) {
+        var options = options
+        options.fillsTracks = transcoding.mode != .off
+        guard case .frames(let reader) = try InputOpener(options).open().source else {
+            throw Clips.ToolFailure(text: "no frames")
+        }
+        let muxer = try SampleMuxer(.init())
+        let writer = ClosureWriter(finish: muxer.finish) { event throws(StageError) in try muxer.take(event) }
+        try Transcoder(transcoding, for: .transportStream, into: writer).takeAll(of: reader)
+        return (try write("sent.ts", Array(muxer.unread)), muxer.notices)
+    }
+
+    /// The same for a list of `paths`.
+    func send(_ paths: [String], _ transcoding: TranscodeOptions = .auto) throws -> (
+        path: String, notices: [String]
+    ) {
+        var options = MediaInput.Options(location: paths[0])
+        options.furtherLocations = Array(paths.dropFirst())
+        return try send(options, transcoding)
+    }
+}
+
+extension Probe {
+    /// The `entry` of each frame of `streams`, with each run of equal values once.
+    static func runs(_ path: String, _ entry: String, streams: String) throws -> [String] {
+        let all = try lines(path, "frame=\(entry)", streams: streams)
+        return all.indices.filter { $0 == 0 || all[$0] != all[$0 - 1] }.map { all[$0] }
     }
 }

@@ -16,19 +16,6 @@ import Testing
         return options
     }
 
-    /// What a sender makes of `options`, and what it tells.
-    private func send(_ options: MediaInput.Options, _ transcoding: TranscodeOptions = .auto) throws -> (
-        path: String, notices: [String]
-    ) {
-        guard case .frames(let reader) = try InputOpener(options).open().source else {
-            throw Clips.ToolFailure(text: "no frames")
-        }
-        let muxer = try SampleMuxer(.init())
-        let writer = ClosureWriter(finish: muxer.finish) { event throws(StageError) in try muxer.take(event) }
-        try Transcoder(transcoding, for: .transportStream, into: writer).takeAll(of: reader)
-        return (try clips.write("sent.ts", Array(muxer.unread)), muxer.notices)
-    }
-
     @Test(arguments: ["a.mp4", "a.mkv", "a.flv"], [44100, 48000])
     func `a loop has neither gaps nor overlaps, so that nothing drifts`(name: String, rate: Int) throws {
         let played = try clips.play(options([clips.show(name, seconds: 0.6, rate: rate)], rounds: 100))
@@ -50,7 +37,7 @@ import Testing
     @Test func `transcoded audio stays with its video`() throws {
         let click = "-f lavfi -i aevalsrc=between(t\\,0.2\\,0.25)*sin(3000*t):s=48000:d=0.593"
         let path = try clips.make("a.mkv", "\(Clips.video) \(click) -t 0.6 \(Clips.h264) -c:a flac")
-        let sent = try send(options([path], rounds: 30)).path
+        let sent = try clips.send(options([path], rounds: 30)).path
         let filter = "amovie=\(sent),silencedetect=d=0.1:n=0.1"
         let found = try Clips.run(
             "ffprobe",
@@ -79,7 +66,7 @@ import Testing
     @Test(arguments: [["mp3", "flac", "m4a", "mp3"], ["flac", "mp3", "ac3"], ["ac3", "ogg", "mp2"]])
     func `audio keeps the codec and the PID of the first entry`(endings: [String]) throws {
         let list = options(try endings.enumerated().map { try clips.make("\($0).\($1)", Clips.audio) })
-        let sent = try send(list).path
+        let sent = try clips.send(list).path
         #expect(try Probe.lines(sent, "stream=codec_name") == [endings[0] == "flac" ? "aac" : endings[0]])
         let steps = try Probe.steps("a", sent)
         #expect(
@@ -92,11 +79,9 @@ import Testing
             try clips.show("a.mp4", seconds: 0.4),
             try clips.make("b.mkv", "\(Clips.video) \(Clips.audio) -c:v mpeg2video -c:a mp2"),
         ]
-        for (transcoding, audioCount) in [(TranscodeOptions.auto, 1), (.off, 2)] {
-            let sent = try send(options(paths, rounds: 3), transcoding)
-            #expect(sent.notices.count { $0.contains("from h264") && $0.contains("--transcode all") } == 1)
-            #expect(try Probe.lines(sent.path, "stream=index", streams: "a").count == audioCount)
-        }
+        let sent = try clips.send(options(paths, rounds: 3), .off)
+        #expect(sent.notices.count { $0.contains("from h264") && $0.contains("--transcode all") } == 1)
+        #expect(try Probe.lines(sent.path, "stream=index", streams: "a").count == 2)
     }
 
     @Test func `an entry without audio gets silence, also the first one`() throws {
@@ -145,5 +130,27 @@ import Testing
         #expect(zip(one, one.dropFirst()).allSatisfy { (1...130).contains($1 - $0) })
         let lengths = [one, two].map { $0[$0.count / 5 * 4] - $0[0] }
         #expect(abs(lengths[0] - lengths[1]) <= 1 && (8000..<8200).contains(lengths[0]))
+    }
+
+    @Test(arguments: ["aac", "flac"])
+    func `audio that begins late, pauses and ends early gets silence, and loses nothing`(codec: String) throws
+    {
+        let sound = "-f lavfi -i sine=r=48000:d=4,aselect=between(t\\,1\\,2)+gte(t\\,3)"
+        let path = try clips.make(
+            "a.mkv", "-f lavfi -i testsrc2=s=32x32:d=6 \(sound) \(Clips.h264) -c:a \(codec)")
+        let sent = try clips.send([path, path]).path
+        let steps = try Probe.steps("a", sent)
+        #expect(abs(steps.reduce(0, +) - 12) < 0.15 && steps.allSatisfy { $0 < 0.07 }, "\(steps.max() ?? 0)")
+        let loud = try Probe.lines(sent, "packet=size", streams: "a").count { Int($0) ?? 0 > 60 }
+        #expect((186...210).contains(loud))
+    }
+
+    @Test(arguments: ["a.mp4", "a.mkv"])
+    func `the last picture stays while the audio goes on`(name: String) throws {
+        let path = try clips.make(name, "\(Clips.video) -f lavfi -i sine=r=48000:d=4 \(Clips.h264) -c:a aac")
+        let sent = try clips.send([path, path]).path
+        let steps = try Probe.steps("v", sent)
+        #expect(abs(steps.reduce(0, +) - 8) < 0.15 && steps.allSatisfy { $0 < 0.07 }, "\(steps.max() ?? 0)")
+        #expect(try Probe.pictures([sent]).starts(with: Probe.pictures([path])))
     }
 }

@@ -41,8 +41,7 @@ private final class LoopBench {
     func widths(in clips: Clips) throws -> [String] {
         let goal = bytes.count + 250_000
         try read { bytes.count > goal }
-        let all = try Probe.lines(clips.write("seen.ts", bytes), "frame=width", streams: "v")
-        return all.indices.filter { $0 == 0 || all[$0] != all[$0 - 1] }.map { all[$0] }
+        return try Probe.runs(clips.write("seen.ts", bytes), "width", streams: "v")
     }
 
     var isWaiting: Bool { bench.context.problem != nil }
@@ -121,7 +120,7 @@ private final class LoopBench {
         for name in ["1.mp3", "Folder.jpg", "news.jpg", "5/cover.jpg"] { try write("media/" + name, "") }
         let album = try FolderListing(path: folder)
         #expect(album.members.map(\.location) == ["1.mp3", "5", "news.jpg"].map { "\(folder)/\($0)" })
-        #expect(album.notices == ["album covers are left out: Folder.jpg"])
+        #expect(album.notices(nameLimit: 10) == ["album covers are left out: Folder.jpg"])
         #expect(try FolderListing(path: folder + "/5").members.count == 1)
     }
 

@@ -81,4 +81,50 @@ import Testing
         let path = try clips.write("b.png", Array(Clips.read(picture("a.png")).prefix(30)))
         #expect(Bench().failure(.init(location: path)).hasPrefix("\(path) is a picture that is damaged"))
     }
+
+    private static let corner = "color=black:s=96x64,drawbox=w=48:h=32:c=white:t=fill"
+
+    @Test(arguments: ["a.png", "a.webp", "a.tiff"])
+    func `other formats are upright too`(name: String) throws {
+        var file = try Clips.read(picture(name, Self.corner))
+        let entry: [UInt8] = [0x12, 1, 3, 0, 1, 0, 0, 0, 6, 0, 0, 0]
+        let exif = Array("II*\0".utf8) + [8, 0, 0, 0, 1, 0] + entry + [0, 0, 0, 0]
+        switch name {
+        case "a.png":
+            file.insert(
+                contentsOf: [0, 0, 0, UInt8(exif.count)] + "eXIf".utf8 + exif + [0, 0, 0, 0], at: 33)
+        case "a.webp": file += "EXIF".utf8 + [UInt8(exif.count), 0, 0, 0] + exif
+        default:
+            // FFmpeg writes the directory last. Its entries are in the order of their tags.
+            let directory = Int(file[4]) | Int(file[5]) << 8
+            let later = stride(from: directory + 2, to: file.count, by: 12).first {
+                file[$0 + 1] > 0 && file[$0] > 0x12
+            }
+            file.insert(contentsOf: entry, at: try #require(later))
+            file[directory] += 1
+        }
+        let played = try clips.play(.init(location: clips.write("b" + name, file)))
+        #expect(try Probe.lines(played, "stream=width", streams: "v") == ["64"])
+        #expect(try quarters(of: played) == [false, true, false, false])
+    }
+
+    @Test(arguments: ["a.heic", "a.avif"])
+    func `HEIC and AVIF are shown`(name: String) throws {
+        let options = name == "a.avif" ? ["--avif"] : []
+        _ = try Clips.execute("heif-enc", options + [picture("a.png", Self.corner), "-o", clips.path(name)])
+        let played = try clips.play(.init(location: clips.path(name)))
+        #expect(try Probe.frameCount("v", [played]) == 250)
+        #expect(try quarters(of: played) == [true, false, false, false])
+        let cut = try clips.write("b" + name, Array(Clips.read(clips.path(name)).prefix(100)))
+        #expect(Bench().failure(.init(location: cut)).hasPrefix("cannot show \(cut): "))
+    }
+
+    @Test(arguments: ["32x32", "640x480"], [1, 3])
+    func `a GIF is a picture unless it is an animation`(size: String, count: Int) throws {
+        let path = try clips.make(
+            "a.gif", "-f lavfi -i testsrc2=s=\(size),noise=alls=60:allf=t -frames:v \(count)")
+        var options = MediaInput.Options(location: path)
+        options.isDemuxed = true
+        #expect(try Probe.frameCount("v", [clips.send(options).path]) == (count == 1 ? 250 : count))
+    }
 }

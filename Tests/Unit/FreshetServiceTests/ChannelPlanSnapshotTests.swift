@@ -49,7 +49,8 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
                 let texts = stage.argumentTexts.filter { $0.name == parameter.name }.map(\.text)
                 return texts.isEmpty ? [parameter.defaultText ?? ""] : texts
             }
-            for parameter in stage.kind.descriptor.parameters where parameter.name != "batch-max" {
+            let later = ["batch-max", "program", "fill-tracks"]
+            for parameter in stage.kind.descriptor.parameters where !later.contains(parameter.name) {
                 #expect(
                     value(parameter, of: stage) == value(parameter, of: former),
                     "\(parameter.name) of \(stage.kind.descriptor.name)")
@@ -57,6 +58,23 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
             try #require(stage.branches.count == former.branches.count)
             for (branch, other) in zip(stage.branches, former.branches) { try compare(branch, with: other) }
         }
+    }
+
+    @Test(arguments: [
+        ("send input=a.mp4 to=rtp://239.77.1.1:5004 title=Lobby", "program", ["Lobby"]),
+        ("send input=a.mp4 to=rtp://239.77.1.1:5004 title=Lobby filter=stats", "program", ["Lobby"]),
+        ("send input=a.mp4 to=rtp://239.77.1.1:5004 title=Lobby announce=true", "default-title", ["Lobby"]),
+        ("channel { source: 'a.mp4', title: 'A $b' }", "program", ["A $b"]),
+        ("channel { source: 'rtp://239.77.1.1:5004', transcode: 'all', title: 'A' }", "program", ["A"]),
+        ("send input=a.m3u to=rtp://239.77.1.1:5004 transcode=off", "fill-tracks", ["false"]),
+        ("channel { source: 'a.m3u', transcode: 'off' }", "fill-tracks", ["false"]),
+    ])
+    func `a title, and transcode off, reach their stages`(line: String, name: String, expected: [String])
+        throws
+    {
+        let texts = try stages(of: line).flattened.flatMap(\.argumentTexts).filter { $0.name == name }.map(
+            \.text)
+        #expect(texts.filter { !$0.isEmpty } == expected)
     }
 
     @Test func `the snapshot is read`() { #expect(ChannelPlanSnapshotTests.entries.count > 100) }

@@ -28,7 +28,7 @@ public struct DemuxStage: Stage, ~Copyable {
                     .accepting(true, false),
                 StageParameter(
                     "seek", .seconds, default: "", "start at the keyframe at or before this time of the input"
-                ),
+                ).asPosition(),
                 StageParameter(
                     "start", .duration, default: "0", "the same as seek, but a bare number is milliseconds"),
                 StageParameter(
@@ -45,6 +45,10 @@ public struct DemuxStage: Stage, ~Copyable {
                     "live", .choice(["auto", "on", "off"]), default: "auto",
                     "whether the source keeps to real time, so that no backlog is kept and wrong timestamps are "
                         + "corrected; auto: by its protocol"),
+                StageParameter(
+                    "fill-tracks", .flag, default: "true",
+                    "give all entries of a playlist the same tracks, for a transcode stage to match; false: add only silence"
+                ),
                 StageParameter(
                     "mapped", .flag, default: "false",
                     "deprecated: the file is read the same way with or without it"),
@@ -105,6 +109,7 @@ public struct DemuxStage: Stage, ~Copyable {
         options.makeFilter = ProgramSelection.maker(for: options.streams)
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
         options.isLive = ["on": true, "off": false][arguments.text("live")]
+        options.fillsTracks = arguments.flag("fill-tracks")
         options.start = try DemuxStage.start(arguments)
         options.duration = arguments.duration("duration").flatMap { $0 > .zero ? $0 : nil }
         options.timeout = arguments.duration("timeout") ?? options.timeout

@@ -16,6 +16,8 @@ struct AnnounceStage: Stage, ~Copyable {
                     "title", .text, default: "true",
                     "the title; true: the tree's name, the file's or the group"
                 ).accepting(true),
+                StageParameter(
+                    "default-title", .text, default: "", "the title where title is true, before any other"),
                 StageParameter("to", .text, default: "", "the stream's destinations, joined by commas"),
                 StageParameter("name", .text, default: "", "the name of a tree-send before this stage"),
                 StageParameter("listen", .text, default: "", "the listen parameter of that tree-send"),
@@ -175,6 +177,7 @@ struct AnnounceStage: Stage, ~Copyable {
     private func title(tree: ControlURL?) -> String {
         let (given, file) = (arguments.text("title"), arguments.list("file").first ?? "-")
         if given != "true" { return given }
+        if !arguments.text("default-title").isEmpty { return arguments.text("default-title") }
         if let tree { return tree.name }
         guard !file.contains(":"), file != "-", var name = file.split(separator: "/").last else {
             return groups[0].address.description

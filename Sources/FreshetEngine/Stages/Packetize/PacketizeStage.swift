@@ -41,6 +41,7 @@ public struct PacketizeStage: Stage, ~Copyable {
             example: "demux input=media/clip.mp4 ! packetize ! pace ! multicast-send group=239.77.1.1:5004"
         )
         .declaring(.followsOutputs, for: "immediate")
+        .declaring(.changeable, for: "program")
     }
 
     private let arguments: StageArguments
@@ -58,11 +59,14 @@ public struct PacketizeStage: Stage, ~Copyable {
     private var isRemuxed = false
     private var isImmediate: Bool
     private var order = FrameOrder()
+    /// True until the first packet, if a command has given a service name. A channel always has one.
+    private var awaitsNamedStream: Bool
 
     /// A stage with the given parameters; opens nothing.
     public init(arguments: StageArguments) throws(StageError) {
         self.arguments = arguments
         isImmediate = arguments.flag("immediate")
+        awaitsNamedStream = arguments.host == nil && !arguments.text("program").isEmpty
         var options = SampleMuxer.Options()
         options.muxRate = arguments.bitRate("mux-rate") ?? 0
         options.programName = arguments.text("program")
@@ -92,10 +96,19 @@ public struct PacketizeStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
-        if let changed = context.takeChangedArguments() { isImmediate = changed.flag("immediate") }
+        if let changed = context.takeChangedArguments() {
+            isImmediate = changed.flag("immediate")
+            try muxer.rename(to: changed.text("program"))
+        }
         if !input.isEmpty {
             delivery = input[0].info.flags.delivery
             isRemuxed = input[0].unsafeAttachment != nil || input[0].info.isRemuxed
+            if exchange(&awaitsNamedStream, with: false), input[0].unsafeAttachment == nil {
+                context.report(
+                    .notice(
+                        "the title is not the service name, since MPEG-TS passes as it is; --format mpegts remuxes it"
+                    ))
+            }
         }
         let given = output.count
         defer { mark(output, from: given) }

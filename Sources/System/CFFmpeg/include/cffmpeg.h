@@ -38,7 +38,6 @@
     F(av_dict_free) \
     F(av_dict_get) \
     F(av_dict_set) \
-    F(av_display_rotation_get) \
     F(av_frame_alloc) \
     F(av_frame_free) \
     F(av_frame_get_buffer) \

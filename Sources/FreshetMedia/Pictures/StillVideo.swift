@@ -9,14 +9,9 @@ struct StillVideo {
     static let period = AVRational(num: 1, den: Int32(frameCount))
     /// A larger keyframe is encoded again, more coarsely.
     private static let keyframeByteLimit = 350_000
-    /// The encoders that match other codecs than H.264.
-    private static let encoders = [
-        AV_CODEC_ID_HEVC.rawValue: "libx265", AV_CODEC_ID_MPEG2VIDEO.rawValue: "mpeg2video",
-        AV_CODEC_ID_MPEG4.rawValue: "mpeg4",
-    ]
 
     let track: MediaTrack
-    let frames: [Sample]
+    private let frames: [Sample]
 
     var byteCount: Int { frames.reduce(0) { $0 + $1.bytes.count + InterleaveLimits.frameOverhead } }
 
@@ -31,9 +26,8 @@ struct StillVideo {
         source.parameters.pointee.color_space = AVCOL_SPC_BT709
         source.parameters.pointee.color_primaries = AVCOL_PRI_BT709
         source.parameters.pointee.color_trc = AVCOL_TRC_BT709
-        let matching = codec.flatMap { StillVideo.encoders[$0.rawValue] }.map { [$0] } ?? []
-        var encoding = try Encoding(
-            for: source, in: .transportStream, .auto, videoEncoders: matching + Encoding.videoEncoders)
+        source.attributes.list = codec.map { .video(codec: $0, shape: nil) }
+        var encoding = try Encoding(for: source, in: .transportStream, .auto)
         encoding.coarseness = 0
         var encoder = try Encoder(encoding, of: source)
         var frames: [Sample] = []
@@ -61,7 +55,18 @@ struct StillVideo {
         track = encoder.track
         // MPEG-2's encoder counts whole frames, but a picture may begin at any time.
         track.attributes.timeBase = AVRational(num: 1, den: 90_000)
+        track.attributes.list = nil
         self.frames = frames
+    }
+
+    /// The frame with that number, which is shown so many periods after zero.
+    func frame(at index: Int64) throws(StageError) -> Sample {
+        let ffmpeg = track.ffmpeg
+        let frame = try frames[Int(index) % StillVideo.frameCount].copy(ffmpeg)
+        frame.packet.pointee.pts = ffmpeg.calls.av_rescale_q(index, StillVideo.period, track.timeBase)
+        frame.packet.pointee.dts = frame.packet.pointee.pts
+        frame.packet.pointee.duration = ffmpeg.calls.av_rescale_q(1, StillVideo.period, track.timeBase)
+        return frame
     }
 }
 
@@ -83,12 +88,7 @@ final class StillReader: FrameReader {
         }
         guard index < count else { return nil }
         self.index = index + 1
-        let ffmpeg = video.track.ffmpeg
-        let frame = try video.frames[Int(index) % StillVideo.frameCount].copy(ffmpeg)
-        frame.packet.pointee.pts = ffmpeg.calls.av_rescale_q(index, StillVideo.period, video.track.timeBase)
-        frame.packet.pointee.dts = frame.packet.pointee.pts
-        frame.packet.pointee.duration = ffmpeg.calls.av_rescale_q(1, StillVideo.period, video.track.timeBase)
-        return .frame(frame)
+        return .frame(try video.frame(at: index))
     }
 }
 
@@ -103,6 +103,7 @@ struct StillCache {
 
     private var videos = PassMemory<Key, StillVideo>()
     private var byteCount = 0
+    private var card: (key: [Int32], video: StillVideo)?
 
     /// The video of `picture` in `codec`. It is kept only if the input `isLooped`.
     mutating func video(of picture: StillPicture, codec: AVCodecID?, isLooped: Bool) throws(StageError)
@@ -116,6 +117,18 @@ struct StillCache {
             videos.remember(video, for: key)
             byteCount += video.byteCount
         }
+        return video
+    }
+
+    /// A plain card in `codec` that fills a screen as video of `shape` does.
+    mutating func card(like shape: VideoShape, codec: AVCodecID?) throws(StageError) -> StillVideo {
+        let size = StillPicture.size(
+            width: Double(shape.height) * shape.displayAspect, height: Double(shape.height))
+        let key = [size.width, size.height, Int32(codec?.rawValue ?? 0)]
+        if let card, card.key == key { return card.video }
+        let ffmpeg = try FFmpeg.load()
+        let video = try StillVideo(StillPicture.card(size, ffmpeg), codec: codec, ffmpeg)
+        card = (key, video)
         return video
     }
 

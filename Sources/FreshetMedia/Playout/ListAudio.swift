@@ -1,0 +1,133 @@
+import CFFmpeg
+import FreshetCore
+
+/// Chooses the audio tracks of a playlist, and fills each of them in every entry.
+///
+/// A language returns to the track that has had it first. Else the first track has each entry's main audio. A track is added when an entry has more audio than any before it.
+struct ListAudio {
+    /// What one of the list's tracks carries during an entry.
+    struct Part {
+        enum Source: Equatable {
+            /// The entry's track with that number.
+            case own(Int)
+            /// The entry's main audio once more.
+            case copy
+            case silence
+        }
+
+        var source: Source
+        var track: MediaTrack
+        /// What `track` is to be sent with.
+        var attributes: MediaTrack.Attributes
+    }
+
+    /// One of the list's tracks.
+    private struct Slot {
+        /// The first and the last audio of an entry's own on it.
+        let first: MediaTrack
+        var track: MediaTrack
+        var coding: AudioCoding
+    }
+
+    /// Audio below this sample rate is for speech, and would spoil the entries behind it.
+    private static let lowestFullRate: Int32 = 22050
+    /// So many files are opened to be sure that audio which no encoder makes can be copied throughout.
+    private static let previewLimit = 100
+
+    private var slots: [Slot] = []
+
+    var isEmpty: Bool { slots.isEmpty }
+
+    /// Begins the list with `tracks`, which are its first audio.
+    mutating func begin(with tracks: [MediaTrack], _ preview: () -> PlaylistPreview) {
+        guard let main = TrackIdentity.main(among: tracks) else { return }
+        slots = ([main] + tracks.filter { $0 !== main }).map(ListAudio.slot)
+        let own = slots[0].coding
+        if own.sampleRate < ListAudio.lowestFullRate,
+            let better = preview().first(where: { ListAudio.main(of: $0)?.sampleRate ?? 0 > own.sampleRate })
+        {
+            let channelCount = max(own.channelCount, min(2, ListAudio.main(of: better)?.channelCount ?? 0))
+            slots[0].coding = AudioCoding(codec: own.codec, sampleRate: 48000, channelCount: channelCount)
+        } else if own != own.encodable, ListAudio.hasOther(than: main, preview()) {
+            slots[0].coding = own.encodable
+        }
+    }
+
+    /// What each of the list's tracks carries for an entry with `format`. A track that has stopped is filled too.
+    mutating func parts(for format: MediaFormat, canSilence: (MediaTrack) -> Bool) -> [Part] {
+        let tracks = format.tracks
+        let sources = pair(format)
+        let main = sources.first.flatMap { $0 }.map { tracks[$0] }
+        return slots.indices.compactMap { number in
+            let former = slots[number].track
+            var part = Part(source: .copy, track: main ?? former, attributes: (main ?? former).attributes)
+            if let own = sources[number] {
+                part = Part(source: .own(own), track: tracks[own], attributes: tracks[own].attributes)
+                slots[number].track = tracks[own]
+            } else if main == nil {
+                guard let silent = canSilence(former) ? former : SilentFrame.usualTrack(former.ffmpeg) else {
+                    return nil
+                }
+                part = Part(source: .silence, track: silent, attributes: silent.attributes)
+            }
+            // A filled track keeps its language and its role, so that players keep their choice.
+            part.attributes.metadata = slots[number].track.attributes.metadata
+            part.attributes.disposition = slots[number].track.attributes.disposition
+            if number > 0, sources[number] == nil { part.attributes.disposition &= ~AV_DISPOSITION_DEFAULT }
+            if AudioCoding(part.track) != slots[number].coding {
+                slots[number].coding = slots[number].coding.successor
+            }
+            part.attributes.list = .audio(number: number, slots[number].coding)
+            return part
+        }
+    }
+
+    /// For each of the list's tracks, the number of the one of `format` that continues it. Adds those that are missing.
+    private mutating func pair(_ format: MediaFormat) -> [Int?] {
+        let tracks = format.tracks
+        var others = tracks.indices.filter {
+            tracks[$0].isAudio && tracks[$0].isKnown && !format.entries[$0].isStopped
+        }
+        var sources = [Int?](repeating: nil, count: slots.count)
+        guard let home = slots.first?.first.identity else { return sources }
+        let audio = others.map { tracks[$0] }
+        let alike = audio.filter { home.language != nil && $0.identity == home }
+        let main = TrackIdentity.main(among: alike.isEmpty ? audio : alike)
+        guard let place = others.firstIndex(where: { tracks[$0] === main }) else {
+            return sources
+        }
+        sources[0] = others.remove(at: place)
+        let predecessors = TrackIdentity.predecessors(
+            of: others.map { tracks[$0] }, in: slots.dropFirst().map(\.first))
+        for (number, predecessor) in zip(others, predecessors) {
+            if let predecessor {
+                sources[predecessor + 1] = number
+            } else {
+                slots.append(ListAudio.slot(for: tracks[number]))
+                sources.append(number)
+            }
+        }
+        return sources
+    }
+
+    private static func slot(for track: MediaTrack) -> Slot {
+        let coding = AudioCoding(track)
+        return Slot(
+            first: track, track: track,
+            coding: MediaContainer.transportStream.carries(track) ? coding : coding.encodable)
+    }
+
+    private static func main(of item: PlaylistPreview.Item) -> AudioCoding? {
+        TrackIdentity.main(among: item.audio).map(AudioCoding.init)
+    }
+
+    /// True unless all other entries are known to have the coding of `track`, or to need only silence that can be made.
+    private static func hasOther(than track: MediaTrack, _ preview: PlaylistPreview) -> Bool {
+        let hasSilence = SilentFrame.make(like: track) != nil
+        let other = preview.first(mediaLimit: previewLimit) { item in
+            if case .unknown = item { return true }
+            return main(of: item).map { $0 != AudioCoding(track) } ?? !hasSilence
+        }
+        return other != nil
+    }
+}
