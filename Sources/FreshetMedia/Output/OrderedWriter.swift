@@ -32,6 +32,7 @@ struct OrderedWriter {
     /// `nil` where audio leaves as early as video.
     private var audioLead: AudioLead?
     private let hasVideo: Bool
+    private let hasSeveralAudioTracks: Bool
 
     /// A writer to `output`, whose PCR runs `delayMicroseconds` ahead of decoding. It continues the `clock` of another.
     /// If it `fitsBuffers`, audio at a high rate leaves later than that.
@@ -40,6 +41,7 @@ struct OrderedWriter {
     ) {
         audioLead = fitsBuffers ? AudioLead(usual: delayMicroseconds * 27) : nil
         hasVideo = output.streams.contains(where: \.track.isVideo)
+        hasSeveralAudioTracks = output.streams.count(where: \.track.isAudio) > 1
         self.output = output
         self.delayMicroseconds = delayMicroseconds
         self.clock = clock
@@ -123,5 +125,7 @@ struct OrderedWriter {
         if try !output.write(entry.frame.sample, to: entry.stream, from: track.timeBase) {
             notices.append("damaged \(track.kindName) frames are left out")
         }
+        // Short frames that wait to fill a PES packet would come behind later audio, and make a smoother send that early.
+        if entry.wait > 0, hasSeveralAudioTracks { try output.writeHeldFrames() }
     }
 }

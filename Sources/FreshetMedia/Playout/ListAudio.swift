@@ -41,15 +41,17 @@ struct ListAudio {
     /// Begins the list with `tracks`, which are its first audio.
     mutating func begin(with tracks: [MediaTrack], _ preview: () -> PlaylistPreview) {
         guard let main = TrackIdentity.main(among: tracks) else { return }
-        slots = ([main] + tracks.filter { $0 !== main }).map(ListAudio.slot)
+        slots = ([main] + tracks.filter { $0 !== main }).map { track in
+            let own = AudioCoding(track)
+            let isKept = own == own.encodable || ListAudio.isShared(track, isMain: track === main, preview())
+            return Slot(first: track, track: track, coding: isKept ? own : own.encodable)
+        }
         let own = slots[0].coding
         if own.sampleRate < ListAudio.lowestFullRate,
             let better = preview().first(where: { ListAudio.main(of: $0)?.sampleRate ?? 0 > own.sampleRate })
         {
             let channelCount = max(own.channelCount, min(2, ListAudio.main(of: better)?.channelCount ?? 0))
             slots[0].coding = AudioCoding(codec: own.codec, sampleRate: 48000, channelCount: channelCount)
-        } else if own != own.encodable, ListAudio.hasOther(than: main, preview()) {
-            slots[0].coding = own.encodable
         }
     }
 
@@ -103,31 +105,28 @@ struct ListAudio {
             if let predecessor {
                 sources[predecessor + 1] = number
             } else {
-                slots.append(ListAudio.slot(for: tracks[number]))
+                let track = tracks[number]
+                slots.append(Slot(first: track, track: track, coding: AudioCoding(track).encodable))
                 sources.append(number)
             }
         }
         return sources
     }
 
-    private static func slot(for track: MediaTrack) -> Slot {
-        let coding = AudioCoding(track)
-        return Slot(
-            first: track, track: track,
-            coding: MediaContainer.transportStream.carries(track) ? coding : coding.encodable)
-    }
-
     private static func main(of item: PlaylistPreview.Item) -> AudioCoding? {
         TrackIdentity.main(among: item.audio).map(AudioCoding.init)
     }
 
-    /// True unless all other entries are known to have the coding of `track`, or to need only silence that can be made.
-    private static func hasOther(than track: MediaTrack, _ preview: PlaylistPreview) -> Bool {
+    /// True when `track` can be copied throughout: all other entries are known to have its coding, or to need only silence
+    /// that can be made.
+    private static func isShared(_ track: MediaTrack, isMain: Bool, _ preview: PlaylistPreview) -> Bool {
+        guard MediaContainer.transportStream.carries(track) else { return false }
         let hasSilence = SilentFrame.make(like: track) != nil
         let other = preview.first(mediaLimit: previewLimit) { item in
             if case .unknown = item { return true }
-            return main(of: item).map { $0 != AudioCoding(track) } ?? !hasSilence
+            guard let main = main(of: item) else { return !hasSilence }
+            return !(isMain ? [main] : item.audio.map(AudioCoding.init)).contains(AudioCoding(track))
         }
-        return other != nil
+        return other == nil
     }
 }

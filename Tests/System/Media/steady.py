@@ -75,7 +75,7 @@ def choose(seed: int) -> Plan:
         if entry.kind == "picture" and form != "list":
             entry.seconds = 10
     plan.options = chance.choice([""] * 6 + ["--transcode all", "--transcode all --size 192x108", "--mux-rate 4M"])
-    plan.players += chance.choice([()] * 12 + [("GStreamer",), ("GStreamer",), ("the page",)])
+    plan.players += chance.choice([()] * 24 + [("GStreamer",)] * 5 + [("the page",)])
     plan.delay = chance.choice([0, chance.uniform(0, 6)])
     return plan
 
@@ -146,7 +146,8 @@ def faults(program: str, seed: int, processes: Processes) -> Iterator[str]:
     wait_for_port("udp", 5008)
     sender = processes.start("send", program, words)
     time.sleep(plan.delay)
-    outputs = {name: open_player(name, program, processes) for name in plan.players}
+    # A browser takes all of the machine while it starts, so it goes first.
+    outputs = {name: open_player(name, program, processes) for name in reversed(plan.players)}
     length = sum(entry.seconds for entry in plan.entries)
     watch(list(outputs.values()), WARM_UP + plan.pass_count * length + 1)
     found = [] if sender.poll() is None else [f"the sender has ended: {processes.log('send').strip()}"]
@@ -168,7 +169,9 @@ def stream_faults(plan: Plan, processes: Processes) -> Iterator[str]:
     path = processes.folder / "steady.ts"
     yield from buffer_model.overflows(buffer_model.Arrivals(path.read_bytes()))
     fields = "frame=stream_index,media_type,best_effort_timestamp_time,width,height,nb_samples,channels"
-    command = f"ffprobe -v quiet -threads 1 -of json -show_entries {fields} {path.name}".split()
+    # ffprobe 5.1 crashes at a track that it has not seen while probing.
+    probing = "-analyzeduration 200M -probesize 200M"
+    command = f"ffprobe -v quiet -threads 1 {probing} -of json -show_entries {fields} {path.name}".split()
     tracks: dict[int, list[dict[str, str]]] = {}
     for frame in json.loads(subprocess.run(command, cwd=path.parent, capture_output=True, timeout=300).stdout)["frames"]:
         tracks.setdefault(frame["stream_index"], []).append(frame)

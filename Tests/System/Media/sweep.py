@@ -133,10 +133,12 @@ def main():
         parser.error("give seeds, or --inputs with media files")
     outcomes = {name: set() for name in runs}
     for part in ["outputs"] if arguments.inputs else [arguments.only] if arguments.only else PARTS:
+        # A browser would keep the players of other seeds waiting.
+        alone = {name for name in runs if part == "players" and "the page" in steady.choose(name).players}
         with concurrent.futures.ThreadPoolExecutor(PARTS[part] * len(os.sched_getaffinity(0))) as pool:
-            futures = {name: pool.submit(run, arguments, *each, part) for name, each in runs.items()}
-        for name, future in futures.items():
-            used = future.result()
+            futures = {name: pool.submit(run, arguments, *each, part) for name, each in runs.items() if name not in alone}
+        for name, each in runs.items():
+            used = run(arguments, *each, part) if name in alone else futures[name].result()
             outcomes[name] = None if None in (used, outcomes[name]) else used | outcomes[name]
     return report(outcomes)
 

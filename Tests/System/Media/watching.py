@@ -79,9 +79,12 @@ def video_faults(entry: Entry, shown: list[tuple[float, int]], beeps: list[Beep]
     if len(shown) < LEAST_SHARE * count:
         yield f"{entry.name} has {len(shown)} of {count} pictures upright"
         return
+    heard = [(beep.time - BEEP_START, beep.index) for beep in beeps]
+    # The numbers repeat, so each part of the shorter track looks for its counterpart.
+    shorter, longer, sign = (heard, shown, -1) if entry.short_audio else (shown, heard, 1)
     offsets = []
-    for when, index in shown:
-        if near := [beep.time - BEEP_START - when for beep in beeps if beep.index == index]:
+    for when, index in shorter:
+        if near := [sign * (other - when) for other, other_index in longer if other_index == index]:
             offsets.append(min(near, key=abs))
     if offsets and abs(offset := statistics.median(offsets)) > SYNC_TOLERANCE:
         yield f"the sound of {entry.name} is {offset:.3f} s behind its pictures"

@@ -90,4 +90,11 @@ import Testing
         #expect(abs(steps.reduce(0, +) - 36) < 0.3 && steps.allSatisfy { $0 < 0.15 }, "\(steps.max() ?? 0)")
         #expect(sent.notices.isEmpty, "\(sent.notices)")
     }
+
+    @Test func `a second track that no encoder makes is copied only if all entries have it`() throws {
+        let paths = try sounds(["-map 0 -map 0 -c:a:0 aac -c:a:1 dca", "-c:a aac"])
+        #expect(try Probe.lines(clips.send(paths).path, "stream=codec_name") == ["aac", "aac"])
+        #expect(
+            try Probe.lines(clips.send([paths[0], paths[0]]).path, "stream=codec_name") == ["aac", "dts"])
+    }
 }
