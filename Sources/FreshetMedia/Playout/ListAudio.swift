@@ -33,6 +33,8 @@ struct ListAudio {
     private static let lowestFullRate: Int32 = 22050
     /// So many files are opened to be sure that audio which no encoder makes can be copied throughout.
     private static let previewLimit = 100
+    /// So many are opened to find further tracks. Every list does that, and waits for it.
+    private static let trackPreviewLimit = 8
 
     private var slots: [Slot] = []
 
@@ -45,6 +47,11 @@ struct ListAudio {
             let own = AudioCoding(track)
             let isKept = own == own.encodable || ListAudio.isShared(track, isMain: track === main, preview())
             return Slot(first: track, track: track, coding: isKept ? own : own.encodable)
+        }
+        // GStreamer hangs if a track is added while it starts.
+        _ = preview().first(mediaLimit: ListAudio.trackPreviewLimit, skipsMusic: true) { item in
+            _ = pair(MediaFormat(item.audio.map { .init(track: $0) }, .init()))
+            return false
         }
         let own = slots[0].coding
         if own.sampleRate < ListAudio.lowestFullRate,

@@ -77,6 +77,11 @@ import Testing
         #expect(try Probe.steps("a:1", clips.send(paths, .off).path).contains { $0 > 1 })
     }
 
+    @Test func `a later entry's second track is there from the start`() throws {
+        let sent = try clips.send([clips.show("a.mp4"), clips.show("b.mkv", "-map 0 -map 1 -map 1")]).path
+        #expect(try Probe.steps("a:1", sent).count > 180)
+    }
+
     @Test func `with all tracks re-encoded, the audio keeps its rate and layout`() throws {
         let paths = try sounds(["-c:a mp2 -ar 44100 -ac 2", "-c:a aac", "-c:a ac3 -ac 6"])
         #expect(try headers(in: clips.send(paths, TranscodeOptions(.all)).path) == [[4, 2]])
