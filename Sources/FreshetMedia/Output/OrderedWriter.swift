@@ -15,6 +15,8 @@ struct OrderedWriter {
 
     /// Between video, an audio frame may leave one PCR interval later than it is meant to.
     private static let leastLead = 45 * MediaTime.ticksPerSecond / 1000
+    /// The usual lead, and the PCR interval by which a smoother may send audio earlier still.
+    private static let longestLead = 150 * MediaTime.ticksPerSecond / 1000
     /// The PES header, and that of ADTS.
     private static let headerByteCount = 21
     /// Probing has waited for a track's first frame about as long already.
@@ -33,6 +35,8 @@ struct OrderedWriter {
     private var audioLead: AudioLead?
     private let hasVideo: Bool
     private let hasSeveralAudioTracks: Bool
+    /// True once audio has had a rate at which a decoder's buffer holds little more than its lead.
+    private var hasHighRate = false
 
     /// A writer to `output`, whose PCR runs `delayMicroseconds` ahead of decoding. It continues the `clock` of another.
     /// If it `fitsBuffers`, audio at a high rate leaves later than that.
@@ -82,9 +86,17 @@ struct OrderedWriter {
 
     private mutating func wait(of frame: TrackFrame) -> Int64 {
         let duration = (frame.duration > 0 ? frame.duration : frame.track.frameMicroseconds) * 27
+        // Only a damaged frame lasts for over a second.
+        guard duration <= MediaTime.ticksPerSecond else { return 0 }
+        let byteCount = frame.sample.bytes.count + OrderedWriter.headerByteCount
+        let bufferSize = OrderedWriter.bufferSize(of: frame.track)
+        if audioLead != nil, let bufferSize, duration > 0,
+            duration * Int64(bufferSize) / Int64(byteCount) < OrderedWriter.longestLead
+        {
+            hasHighRate = true
+        }
         audioLead?.note(
-            byteCount: frame.sample.bytes.count + OrderedWriter.headerByteCount, duration: duration,
-            bufferSize: OrderedWriter.bufferSize(of: frame.track), allowance: duration / 2,
+            byteCount: byteCount, duration: duration, bufferSize: bufferSize, allowance: duration / 2,
             least: max(OrderedWriter.leastLead, duration * 3 / 2))
         return audioLead.map { delayMicroseconds - $0.ticks / 27 } ?? 0
     }
@@ -126,6 +138,6 @@ struct OrderedWriter {
             notices.append("damaged \(track.kindName) frames are left out")
         }
         // Short frames that wait to fill a PES packet would come behind later audio, and make a smoother send that early.
-        if entry.wait > 0, hasSeveralAudioTracks { try output.writeHeldFrames() }
+        if track.isAudio, hasHighRate, hasSeveralAudioTracks { try output.writeHeldFrames() }
     }
 }

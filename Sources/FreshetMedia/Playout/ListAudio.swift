@@ -3,7 +3,8 @@ import FreshetCore
 
 /// Chooses the audio tracks of a playlist, and fills each of them in every entry.
 ///
-/// A language returns to the track that has had it first. Else the first track has each entry's main audio. A track is added when an entry has more audio than any before it.
+/// A language returns to the track that has had it first. Else the first track has each entry's main audio. A track is
+/// added when an entry has more audio than any before it.
 struct ListAudio {
     /// What one of the list's tracks carries during an entry.
     struct Part {
@@ -37,8 +38,6 @@ struct ListAudio {
     private static let trackPreviewLimit = 8
 
     private var slots: [Slot] = []
-
-    var isEmpty: Bool { slots.isEmpty }
 
     /// Begins the list with `tracks`, which are its first audio.
     mutating func begin(with tracks: [MediaTrack], _ preview: () -> PlaylistPreview) {

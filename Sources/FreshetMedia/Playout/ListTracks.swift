@@ -35,7 +35,7 @@ struct ListTracks {
     let mode: Mode
     private(set) var video: ListVideo
     private var audio = ListAudio()
-    /// The first audio and the last, for the mode `silence`.
+    /// The list's first audio; and its last, which only the mode `silence` keeps.
     private var firstAudio: [MediaTrack] = []
     private var lastAudio: [MediaTrack] = []
     private var hasLookedForAudio = false

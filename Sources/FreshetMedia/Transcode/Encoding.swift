@@ -91,8 +91,8 @@ struct Encoding: Equatable {
         }
     }
 
-    /// What all video of a playlist gets whose first has `first`. Phones state an average frame rate, which is taken for the
-    /// standard one near it. That of a slide show would not do for the other entries.
+    /// The shape for all video of a playlist that begins with `first`. Phones state an average frame rate, which is taken
+    /// for the standard one near it. That of a slide show would not do for the other entries.
     private static func uniformShape(_ first: VideoShape, size: PictureSize?) -> VideoShape {
         var shape = size?.frame ?? first
         if let size, size.frame == nil {

@@ -68,10 +68,12 @@ def faults(output: Output, entries: list[Entry], start: float, pass_count: int) 
         if len(own) < LEAST_SHARE * count:
             yield f"{entry.name} has {len(own)} of {count} beeps"
         shown = [(when, colours[1]) for when, colours in changes if colours[::2] == (entry.number, WHITE)]
+        # VLC puts its sound out ahead of its time, so the last of it has not had its pictures.
+        played = [beep for beep in own if pictures and beep.time < pictures[-1][0]]
         if entry.kind == "video":
-            yield from video_faults(entry, shown, own, pass_count)
+            yield from video_faults(entry, shown, played, pass_count)
         elif has_video:
-            yield from still_faults(entry, [picture for picture in pictures if picture[0] >= start], own)
+            yield from still_faults(entry, [picture for picture in pictures if picture[0] >= start], played)
 
 
 def video_faults(entry: Entry, shown: list[tuple[float, int]], beeps: list[Beep], pass_count: int) -> Iterator[str]:

@@ -47,7 +47,7 @@ public struct DemuxStage: Stage, ~Copyable {
                         + "corrected; auto: by its protocol"),
                 StageParameter(
                     "fill-tracks", .flag, default: "true",
-                    "give all entries of a playlist the same tracks, for a transcode stage to match; false: add only silence"
+                    "give all entries of a playlist the same tracks, for transcode to match; false: add only silence"
                 ),
                 StageParameter(
                     "mapped", .flag, default: "false",
