@@ -93,6 +93,21 @@ struct VideoHeaders {
         return found
     }
 
+    /// `frame` as a BLA picture, which begins a new sequence, if it is a CRA picture of HEVC (ITU-T H.265 table 7-1).
+    func markingBrokenLink(in frame: UnsafeRawBufferPointer) -> [UInt8]? {
+        guard codec == AV_CODEC_ID_HEVC else { return nil }
+        let types = (cra: UInt8(21), bla: UInt8(16))
+        var marked: [UInt8]?
+        var offset = 0
+        while let start = nextUnit(in: frame, from: offset) {
+            offset = end(ofUnitAt: start, in: frame)
+            guard frame[start] >> 1 & 0x3F == types.cra else { continue }
+            marked = marked ?? Array(frame)
+            marked?[start] = frame[start] & 0x81 | types.bla << 1
+        }
+        return marked
+    }
+
     /// The flag follows a time code of 25 bits in MPEG-2 (ISO/IEC 13818-2 §6.2.2.6), and of 18 in MPEG-4 (14496-2 §6.2.4).
     private func isClosedGOP(at start: Int, in frame: UnsafeRawBufferPointer) -> Bool {
         guard start + 4 < frame.count else { return false }

@@ -26,6 +26,17 @@ struct EntryHead {
         self.failure = failure
     }
 
+    /// Says that the video does not continue the entry before. HEVC decoders would else mix up the pictures of both.
+    func markBrokenLink() throws(StageError) {
+        for case .frame(let sample) in events where format.tracks[sample.track].isMovingPicture {
+            let track = format.tracks[sample.track]
+            let marked = VideoHeaders(track.codec, extradata: track.extradata)?.markingBrokenLink(
+                in: sample.bytes)
+            if let marked { try sample.setBytes(marked, track.ffmpeg) }
+            return
+        }
+    }
+
     /// When its video and its audio start. The entry before it has the `former` tracks.
     func start(after former: some Sequence<MediaTrack>) -> PlaylistClock.Start {
         var start = PlaylistClock.Start()

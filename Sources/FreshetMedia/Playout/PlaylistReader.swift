@@ -120,6 +120,7 @@ final class PlaylistReader: FrameReader {
         if case .frames = entry.content, joiner.tracks.expect(format.tracks) {
             cover = try self.cover(of: entry)
         }
+        if entry.playing.position > .zero, joiner.tracks.mode == .steady { try head.markBrokenLink() }
         var playing = entry.playing
         playing.position = playing.position - .microseconds(format.medium.prerollMicroseconds)
         begin(playing, at: played)

@@ -19,7 +19,8 @@ from processes import TIMEOUT, wait_for_port, wait_until, wait_until_idle
 
 SITE = "http://127.0.0.1:8080/c/"
 AMF_OBJECT_END = b"\0\0\x09"
-RENDITION = "32p:80k"
+RENDITION_RATE = 80000
+RENDITION = f"32p:{RENDITION_RATE // 1000}k"
 PIPELINE = (
     "demux input=tcp://127.0.0.1:9001 timeout=60s ! tee policy=wait [ channel-serve ] [ push to=rtmp://127.0.0.1:1940/a/b ]"
 )

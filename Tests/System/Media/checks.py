@@ -228,6 +228,11 @@ class Checks:
             **live,
         )
 
+    def video_rate(self):
+        """The mean bits a second of the video in the group's stream."""
+        frames = buffer_model.Arrivals((self.folder / "group.ts").read_bytes()).frames(is_video=True)
+        return 8 * sum(count for frame in frames for _, count in frame.pieces) / (frames[-1].due - frames[0].due)
+
     def of_rendition(self, main, live):
         times = dict(self.source.pictures)
         path = self.folder / "rendition.ts"
@@ -241,10 +246,12 @@ class Checks:
             delay = habits.table_interval * bool(habits.start) + 1.5 * bool(habits.absent_program)
             latest += (delay + self.longest_gop) * bool(delay)
         if not reading.pictures:
-            if latest < live["end"]:
-                yield "rendition", "it is empty"
-            else:
+            if latest >= live["end"]:
                 self.excuses.used.add("an input ends before its rendition begins")
+            elif self.video_rate() < channel.RENDITION_RATE:
+                self.excuses.used.add("an input has a lower rate than its rendition")
+            else:
+                yield "rendition", "it is empty"
             return
         if latest < min(start, live["end"]) and not self.is_excused("serve", "a rendition begins late"):
             yield "rendition", "it begins too late"
@@ -258,8 +265,8 @@ class Checks:
         if any(one != other for one, other in zip(*map(reversed, labels), strict=False)):
             yield "HLS variant", "its segments have other numbers, dates or durations than the source's"
         # Its HLS begins with the first segment that begins with one of its keyframes.
-        if self.recipe.habits and self.recipe.habits.absent_program == "mapped":
-            # The rendition's reader waits a second for the absent program, and then for a keyframe.
+        if self.recipe.habits and self.recipe.habits.absent_program:
+            # The rendition's reader waits for the absent program or for its PMT, and then for a keyframe.
             start += 1 + self.longest_gop + self.recipe.video_pause
         start += 2.5
         if start + 1 < live["end"]:

@@ -20,6 +20,7 @@ EXCUSES = {
     "a rendition begins late": ("rendition .* is left out while", 0.02),
     "a rendition is too slow to compare": ("too slow to encode", 0.02),
     "an input ends before its rendition begins": ("", 0.14),
+    "an input has a lower rate than its rendition": ("", 0.01),
     # These are for given files, which are chosen for their faults.
     "video is transcoded": ("transcoding .*video", 0.6),
     "the input is damaged": ("damaged|ends inside a packet", 0.3),
