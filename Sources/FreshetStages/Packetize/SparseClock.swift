@@ -17,11 +17,14 @@ struct SparseClock: Sendable {
     private static let limits = (references: MediaTime.ticksPerSecond / 4, frames: MediaTime.ticksPerSecond)
     /// Audio takes over from video that has stopped for so long.
     private static let videoTimeout = MediaTime.ticksPerSecond / 2
+    /// A stream may begin with so much audio at once, which was ahead of its video.
+    private static let longestFirstBurst = 4 * MediaTime.ticksPerSecond
     /// The least step between two references, so that each has bytes to measure a rate by.
     private static let leastStep = MediaTime.ticksPerSecond / 100
 
     private var isSparse = false
     private var lastReference: Int64?
+    private var hasSeveralReferences = false
     /// The last reference that was supplied since then.
     private var supplied: Int64?
     private var video: Track?
@@ -36,6 +39,7 @@ struct SparseClock: Sendable {
             isSparse =
                 step > SparseClock.limits.references && (supplied != nil || step <= SparseClock.limits.frames)
         }
+        hasSeveralReferences = lastReference != nil
         lastReference = value
         if !isOvertaken { supplied = nil }
         video = nil
@@ -57,6 +61,9 @@ struct SparseClock: Sendable {
         let step = ClockReference.step(from: last, to: value)
         var least = isVideo || video == nil ? SparseClock.leastStep : SparseClock.videoTimeout
         if !isSparse, supplied == nil { least = SparseClock.limits.frames }
+        if !hasSeveralReferences, supplied == nil, !isVideo, video != nil {
+            least = SparseClock.longestFirstBurst
+        }
         // A step back of a second is a jump, which the timeline must hear of if the PCR has stopped for good.
         guard step >= least || supplied != nil && step < -SparseClock.limits.frames else { return nil }
         supplied = value
