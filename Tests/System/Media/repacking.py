@@ -121,6 +121,9 @@ def regroup(units, grouping, chance):
         last = result[-1]
         if is_next and grouping == "straddled" and len(last.payload) > 40:
             count = chance.randrange(1, 20)
+            # A silent frame of AAC is shorter than that. Its start must stay, or it would take the next timestamp.
+            if (start := last.payload[-20:].rfind(b"\xff\xf1")) >= 0:
+                count = min(count, 19 - start)
             last.payload, unit.payload = last.payload[:-count], last.payload[-count:] + unit.payload
         # A PES packet holds half a second at most, since it must be whole when its first frame is due.
         is_free = not (unit.is_video and unit.is_keyframe) and transport.step(last.time, unit.time) + usual <= 45000
