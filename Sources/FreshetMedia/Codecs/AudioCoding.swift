@@ -3,7 +3,7 @@ import CFFmpeg
 /// What a player sets its audio decoder up for. VLC does that once for each PID of AAC.
 struct AudioCoding: Equatable {
     /// The sample rates of AAC by their index (ISO/IEC 14496-3 table 1.18).
-    private static let aacRates: [Int32] = [
+    static let aacRates: [Int32] = [
         96000, 88200, 64000, 48000, 44100, 32000, 24000, 22050, 16000, 12000, 11025, 8000,
     ]
 
@@ -23,7 +23,7 @@ struct AudioCoding: Equatable {
             (track.inBandConfiguration ?? stored).map { [$0.objectType, $0.rateIndex, $0.channels] } ?? []
     }
 
-    /// The nearest coding that an encoder makes, and that every player knows: mono, stereo or 5.1. Of AAC that is AAC-LC.
+    /// The nearest coding that an encoder makes, and that every player knows. Of AAC that is AAC-LC.
     init(codec wanted: AVCodecID, sampleRate rate: Int32, channelCount count: Int32) {
         codec = SilentFrame.encoderName(for: wanted) == nil ? AV_CODEC_ID_AAC : wanted
         let rates: [Int32] =
@@ -37,9 +37,15 @@ struct AudioCoding: Equatable {
         // Higher rates are only kept for AAC that has them already.
         sampleRate = rates.contains(rate) && (rate <= 48000 || codec == wanted) ? rate : 48000
         let isStereoAtMost = [AV_CODEC_ID_MP2, AV_CODEC_ID_MP3].contains(codec)
-        channelCount = count <= 2 ? max(1, count) : count > 8 || isStereoAtMost ? 2 : 6
+        channelCount = AudioCoding.commonChannelCount(near: count, isStereoAtMost: isStereoAtMost)
         let index = codec == AV_CODEC_ID_AAC ? AudioCoding.aacRates.firstIndex(of: sampleRate) : nil
         header = index.map { [channelCount] in [2, $0, Int(channelCount)] } ?? []
+    }
+
+    /// That of the nearest layout that every player knows: mono, stereo or 5.1.
+    static func commonChannelCount(near count: Int32, isStereoAtMost: Bool) -> Int32 {
+        if count <= 2 { return max(1, count) }
+        return count > 8 || isStereoAtMost ? 2 : 6
     }
 
     /// The nearest coding that an encoder makes. For most audio that is its own.

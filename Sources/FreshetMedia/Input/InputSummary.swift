@@ -44,25 +44,28 @@ enum InputSummary {
     /// Those of the main program.
     private static func codings(ofStreamAt path: String) throws(StageError) -> [String] {
         let file = try FileBytes(path: path)
+        let (head, isWhole) = try MediaOpener.head(of: file)
+        guard
+            let input = TransportStreamInput(
+                file, head: head, isHeadWhole: isWhole, name: path, indexing: nil)
+        else { return [] }
         var piece = [UInt8](repeating: 0, count: 64 << 10)
         var rest: [UInt8] = []
+        var offset = input.cutByteCount
         var search = Search()
-        var distance: Int?
-        for _ in 0..<searchedByteCount / piece.count where search.size == nil {
-            let count = piece.withUnsafeMutableBytes { (try? file.read(into: $0)) ?? 0 }
+        var reader = ProgramReader()
+        var readCount = 0
+        while search.size == nil, readCount < searchedByteCount {
+            let count = piece.withUnsafeMutableBytes { (try? input.bytes.read(into: $0)) ?? 0 }
+            if count == 0 { break }
+            readCount += count
             rest += piece[..<count]
-            var offset = 0
-            if distance == nil {
-                let first = TransportStreamProbe.firstPacket(in: rest, isWhole: count < piece.count)
-                let spacing = first == nil ? TransportStreamProbe.spacedPackets(in: rest) : nil
-                offset = first ?? spacing?.first ?? 0
-                distance = spacing?.distance ?? TSPacket.byteCount
+            while offset + TSPacket.byteCount <= rest.count {
+                search.take(rest.span.bytes.extracting(offset..<offset + TSPacket.byteCount), reader: &reader)
+                offset += TSPacket.byteCount
             }
-            while let distance, offset + distance <= rest.count {
-                search.take(rest.span.bytes.extracting(offset..<offset + TSPacket.byteCount))
-                offset += distance
-            }
-            rest.removeFirst(offset)
+            rest.removeFirst(min(offset, rest.count))
+            offset = 0
         }
         return search.streams.map { stream in
             stream.name + (search.size.flatMap { stream.pid == search.video?.pid ? " \($0)" : nil } ?? "")
@@ -74,18 +77,14 @@ enum InputSummary {
         private(set) var streams: [(pid: UInt16, name: String)] = []
         private(set) var video: (pid: UInt16, header: SequenceHeader)?
         private(set) var size: String?
-        private var reader = ProgramReader()
 
-        mutating func take(_ bytes: RawSpan) {
+        mutating func take(_ bytes: RawSpan, reader: inout ProgramReader) {
             guard let packet = TSPacket(parsing: bytes) else { return }
             if size == nil, let video, packet.pid == video.pid {
                 let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
                 size = video.header.pictureSize(in: payload).map { "\($0.width)x\($0.height)" }
             }
-            guard streams.isEmpty else { return }
-            var reader = reader
-            reader.take(packet, bytes: bytes) { note($0) }
-            self.reader = reader
+            if streams.isEmpty { reader.take(packet, bytes: bytes) { note($0) } }
         }
 
         private mutating func note(_ map: borrowing TableSection) {

@@ -356,7 +356,7 @@ struct MediaOpener {
     }
 
     /// The first bytes: as few as tell, because a live source gives them slowly. Of a GIF that is all of its first picture.
-    private static func head(of bytes: MediaBytes) throws(StageError) -> (head: [UInt8], isWhole: Bool) {
+    static func head(of bytes: MediaBytes) throws(StageError) -> (head: [UInt8], isWhole: Bool) {
         var head: [UInt8] = []
         let piece = UnsafeMutableRawBufferPointer.allocate(byteCount: 4096, alignment: 16)
         defer { piece.deallocate() }

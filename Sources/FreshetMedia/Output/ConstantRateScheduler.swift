@@ -7,14 +7,12 @@ import FreshetWire
 /// hold. Their packets wait here, and take the place of later ones. One packet leaves for each that comes, so the rate and
 /// the clock stay as they are. Times are ticks of 27 MHz that do not wrap.
 final class ConstantRateScheduler: MuxedBytes {
-    /// Ticks that a packet takes at one bit per second.
-    private static let packetTicks = Int64(TSPacket.byteCount * 8) * MediaTime.ticksPerSecond
     /// A frame that is further from the clock has a wrong time, and does not wait.
     private static let longestWait = 2 * MediaTime.ticksPerSecond
     /// ETSI TR 101 290 allows 0.5 s between two PATs.
     private static let tableInterval = MediaTime.ticksPerSecond / 10
 
-    private let muxRate: Int
+    private let rate: PacketRate
     private let clockInterval: Int64
     private let output: MuxedBytes
     private var tables = ProgramReader()
@@ -29,12 +27,12 @@ final class ConstantRateScheduler: MuxedBytes {
     /// When the last PCR has left, and whether that was in the last packet.
     private var lastClock: Int64?
     private var followsClock = false
-    private var counters = [UInt8](repeating: 15, count: 8192)
+    private var stamper = PacketStamper()
     private var ready: [UInt8] = []
 
     /// A scheduler into `output` for a stream of `muxRate` bits a second.
     init(muxRate: Int, clockIntervalMicroseconds: Int64, into output: MuxedBytes) {
-        self.muxRate = muxRate
+        rate = PacketRate(bitsPerSecond: muxRate)
         clockInterval = clockIntervalMicroseconds * 27
         self.output = output
     }
@@ -62,12 +60,9 @@ final class ConstantRateScheduler: MuxedBytes {
     }
 
     /// When the next packet leaves.
-    private var now: Int64 {
-        (reference ?? 0)
-            + Int64(Int128(packetCount) * Int128(ConstantRateScheduler.packetTicks) / Int128(muxRate))
-    }
+    private var now: Int64 { (reference ?? 0) + rate.ticks(ofPackets: packetCount) }
 
-    private var period: Int64 { ConstantRateScheduler.packetTicks / Int64(muxRate) }
+    private var period: Int64 { rate.ticks(ofPackets: 1) }
 
     private func flush() -> Int32 {
         defer { ready.removeAll(keepingCapacity: true) }
@@ -92,7 +87,6 @@ final class ConstantRateScheduler: MuxedBytes {
 
     private func takeTable(_ packet: TSPacket, bytes: UnsafeRawBufferPointer) {
         var listed: [UInt16]?
-        var tables = tables
         tables.take(packet, bytes: bytes.bytes) { map in
             clockPID = map.clockPID ?? clockPID
             listed = []
@@ -103,7 +97,6 @@ final class ConstantRateScheduler: MuxedBytes {
                 if stream.isMPEGVideo { mpegVideoPIDs.append(stream.pid) }
             }
         }
-        self.tables = tables
         // Receivers ignore what comes of a track after the PMT that ends it.
         if let listed { release { !listed.contains($0.pid) } }
     }
@@ -120,14 +113,11 @@ final class ConstantRateScheduler: MuxedBytes {
 
     private func beginFrame(_ packet: TSPacket, bytes: UnsafeRawBufferPointer) {
         let payload = UnsafeRawBufferPointer(rebasing: bytes[packet.payloadOffset...])
-        guard let header = PESHeader(parsing: payload.bytes), let time = header.time,
-            header.headerByteCount < payload.count
-        else { return }
-        let data = UnsafeRawBufferPointer(rebasing: payload[header.headerByteCount...])
+        guard let header = PESHeader(parsing: payload.bytes), let time = header.time else { return }
         let size =
             mpegVideoPIDs.contains(packet.pid)
-            ? DecoderBufferSize.ofMPEGVideo(beginningWith: data.bytes)
-            : header.isVideo ? nil : DecoderBufferSize.ofAudio(beginningWith: data.bytes)
+            ? DecoderBufferSize.ofMPEGVideo(in: payload.bytes)
+            : header.isVideo ? nil : DecoderBufferSize.ofAudio(in: payload.bytes)
         if size != nil, !held.contains(where: { $0.pid == packet.pid }) {
             held.insert(
                 HeldStream(pid: packet.pid, isVideo: header.isVideo), at: header.isVideo ? held.count : 0)
@@ -157,30 +147,18 @@ final class ConstantRateScheduler: MuxedBytes {
         } else if next != nil {
             others.moveFirst(to: &ready)
         } else {
-            ready += ConstantRateScheduler.nullPacket
+            ready += TSPacket.nullBytes
         }
         stamp(at: start, time: time)
         packetCount += 1
     }
-
-    private static let nullPacket =
-        [TSPacket.syncByte, 0x1F, 0xFF, 0x10] + repeatElement(0xFF, count: TSPacket.byteCount - 4)
 
     /// Sets the continuity counter and the PCR of the packet at `offset`.
     private func stamp(at offset: Int, time: Int64) {
         guard let packet = TSPacket(parsing: ready.span.bytes, at: offset) else { return }
         followsClock = packet.flags.contains(.hasClockReference)
         if lastClock == nil, reference != nil { lastClock = time - clockInterval }
-        guard packet.pid != TSPacket.nullPID else { return }
-        let pid = Int(packet.pid)
-        // A packet without payload repeats the counter (ISO/IEC 13818-1 §2.4.3.3).
-        if packet.flags.contains(.hasPayload) { counters[pid] = (counters[pid] + 1) & 15 }
-        ready[offset + 3] = ready[offset + 3] & 0xF0 | counters[pid]
-        guard followsClock else { return }
-        lastClock = time
-        ready.withUnsafeMutableBytes {
-            var span = $0.mutableBytes
-            ClockReference.write(time, into: &span, at: offset + 6)
-        }
+        stamper.stamp(packet, in: &ready, at: offset, clock: followsClock ? time : nil)
+        if followsClock { lastClock = time }
     }
 }

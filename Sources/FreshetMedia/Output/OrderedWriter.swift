@@ -36,7 +36,7 @@ struct OrderedWriter {
     private let hasVideo: Bool
     private let hasSeveralAudioTracks: Bool
     /// True once audio has had a rate at which a decoder's buffer holds little more than its lead.
-    private var hasHighRate = false
+    private var hasHighRate: Bool { audioLead?.shortestFill ?? .max < OrderedWriter.longestLead }
 
     /// A writer to `output`, whose PCR runs `delayMicroseconds` ahead of decoding. It continues the `clock` of another.
     /// If it `fitsBuffers`, audio at a high rate leaves later than that.
@@ -90,11 +90,6 @@ struct OrderedWriter {
         guard duration <= MediaTime.ticksPerSecond else { return 0 }
         let byteCount = frame.sample.bytes.count + OrderedWriter.headerByteCount
         let bufferSize = OrderedWriter.bufferSize(of: frame.track)
-        if audioLead != nil, let bufferSize, duration > 0,
-            duration * Int64(bufferSize) / Int64(byteCount) < OrderedWriter.longestLead
-        {
-            hasHighRate = true
-        }
         audioLead?.note(
             byteCount: byteCount, duration: duration, bufferSize: bufferSize, allowance: duration / 2,
             least: max(OrderedWriter.leastLead, duration * 3 / 2))

@@ -7,11 +7,12 @@ final class Splicer: MuxedBytes {
     /// At a constant rate, a PCR that is further than this from what is expected is a gap in the source.
     private static let toleranceTicks = 10 * MediaTime.ticksPerSecond
 
-    private let muxRate: Int
+    /// `nil` for a variable rate.
+    private let rate: PacketRate?
     private let output: MuxedBytes
     private var filler: ClockFiller?
     private var isSpliced = false
-    private var counters = [UInt8](repeating: 15, count: 8192)
+    private var stamper = PacketStamper()
     /// The start of a packet that a write has ended in.
     private var partial: [UInt8] = []
     private var joined: [UInt8] = []
@@ -23,7 +24,7 @@ final class Splicer: MuxedBytes {
 
     /// A splicer into `output`, by way of `filler` where there is one.
     init(muxRate: Int, filler: ClockFiller?, into output: MuxedBytes) {
-        self.muxRate = muxRate
+        rate = muxRate == 0 ? nil : PacketRate(bitsPerSecond: muxRate)
         self.filler = filler
         self.output = output
     }
@@ -63,37 +64,28 @@ final class Splicer: MuxedBytes {
         let start = joined.count
         joined.append(contentsOf: bytes)
         packetCount += 1
-        let pid = Int(packet.pid)
-        if packet.pid == TSPacket.nullPID { return }
-        // A packet without payload repeats the counter (ISO/IEC 13818-1 §2.4.3.3).
-        if packet.flags.contains(.hasPayload) { counters[pid] = (counters[pid] + 1) & 15 }
-        joined[start + 3] = joined[start + 3] & 0xF0 | counters[pid]
-        guard let ticks else { return }
-        joined.withUnsafeMutableBytes {
-            var span = $0.mutableBytes
-            ClockReference.write(ticks, into: &span, at: start + 6)
-        }
+        stamper.stamp(packet, in: &joined, at: start, clock: ticks)
     }
 
     /// The PCR to write for the muxer's `ticks`. At a constant rate, adds the null packets that are missing before it.
     private func place(_ ticks: Int64) -> Int64 {
         guard let last = reference else { return restart(at: ticks) }
-        if muxRate == 0 {
+        guard let rate else {
             // The PCR of a late frame is one tick of 90 kHz after the last.
             let rises = ClockReference.step(from: last, to: ticks) > 0
             return restart(at: rises ? ticks : (last + 300) % ClockReference.modulus)
         }
         guard isSpliced else { return ticks }
-        let lead = ClockReference.step(from: ticks, to: constantRateClock(from: last))
+        var clock: Int64 { (last + rate.ticks(ofPackets: packetCount)) % ClockReference.modulus }
+        let lead = ClockReference.step(from: ticks, to: clock)
         if abs(lead) > Splicer.toleranceTicks { return restart(at: ticks) }
-        surplus = Int(Int128(lead) * Int128(muxRate) / Int128(Splicer.packetTicks))
+        surplus = rate.packetCount(in: lead)
         while surplus < 0 {
-            joined +=
-                [TSPacket.syncByte, 0x1F, 0xFF, 0x10] + repeatElement(0xFF, count: TSPacket.byteCount - 4)
+            joined += TSPacket.nullBytes
             packetCount += 1
             surplus += 1
         }
-        return constantRateClock(from: last)
+        return clock
     }
 
     private func restart(at ticks: Int64) -> Int64 {
@@ -101,13 +93,5 @@ final class Splicer: MuxedBytes {
         packetCount = 0
         surplus = 0
         return ticks
-    }
-
-    /// Ticks that a packet takes at one bit per second.
-    private static let packetTicks = Int64(TSPacket.byteCount * 8) * MediaTime.ticksPerSecond
-
-    private func constantRateClock(from first: Int64) -> Int64 {
-        let elapsed = Int128(packetCount) * Int128(Splicer.packetTicks) / Int128(muxRate)
-        return Int64((Int128(first) + elapsed) % Int128(ClockReference.modulus))
     }
 }

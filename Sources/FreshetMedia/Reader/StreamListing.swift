@@ -37,8 +37,8 @@ struct StreamListing {
         options.formatName = "mpegts"
         options.isLocal = true
         options.isProbed = false
-        let null = [TSPacket.syncByte, 0x1F, 0xFF, 0x10] + repeatElement(0xFF, count: TSPacket.byteCount - 4)
-        let packets = maps.packets + repeatElement(null, count: StreamListing.nullPacketCount).joined()
+        let packets =
+            maps.packets + repeatElement(TSPacket.nullBytes, count: StreamListing.nullPacketCount).joined()
         container = try InputContainer(ffmpeg, options, bytes: ReplayedBytes(packets, then: MediaBytes()))
         // Opening stops at the first PMT.
         _ = try container.read()

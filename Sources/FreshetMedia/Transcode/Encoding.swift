@@ -137,14 +137,12 @@ struct Encoding: Equatable {
         let rates: [Int32] =
             switch encoder {
             case "libopus": []
-            case "aac": [8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100]
+            case "aac": AudioCoding.aacRates.filter { $0 < 48000 }
             default: [32000, 44100]
             }
         sampleRate = isMatched || rates.contains(coding.sampleRate) ? coding.sampleRate : 48000
-        // Layouts that every player knows: mono, stereo and 5.1.
-        let count = coding.channelCount
-        channelCount =
-            count <= 2 ? max(1, count) : count > 8 || ["libmp3lame", "mp2"].contains(encoder) ? 2 : 6
+        channelCount = AudioCoding.commonChannelCount(
+            near: coding.channelCount, isStereoAtMost: ["libmp3lame", "mp2"].contains(encoder))
         let needsMore =
             ["mp2", "ac3", "eac3", "libmp3lame"].contains(encoder) && channelCount <= 2 && sampleRate >= 32000
         bitRate = rate ?? min(needsMore ? 96_000 : 64_000, 4 * Int(sampleRate)) * Int(channelCount)

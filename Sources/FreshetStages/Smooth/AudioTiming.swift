@@ -24,11 +24,8 @@ struct AudioTiming {
     /// The lead of the frame that begins in `packet`, and is decoded at `time`.
     mutating func lead(of packet: TSPacket, bytes: RawSpan, decodedAt time: Int64) -> Int64 {
         let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
-        guard let header = PESHeader(parsing: payload), header.headerByteCount < payload.byteCount else {
-            return lead.ticks
-        }
-        let size = DecoderBufferSize.ofAudio(
-            beginningWith: payload.extracting(droppingFirst: header.headerByteCount))
+        guard let header = PESHeader(parsing: payload) else { return lead.ticks }
+        let size = DecoderBufferSize.ofAudio(in: payload)
         let frame = Frame(pid: packet.pid, time: time, byteCount: header.packetLength + 6, bufferSize: size)
         guard let index = frames.firstIndex(where: { $0.pid == packet.pid }) else {
             if frames.count == AudioTiming.trackLimit { frames.removeFirst() }

@@ -134,10 +134,7 @@ struct SmoothingBuffer: ~Copyable {
         videoRate.beginFrame(at: end)
         guard program.isMPEGVideo else { return video.setDecoderBufferSize(nil) }
         let payload = bytes.extracting(packet.payloadOffset..<TSPacket.byteCount)
-        guard let start = PESHeader(parsing: payload)?.headerByteCount, start < payload.byteCount,
-            let size = DecoderBufferSize.ofMPEGVideo(beginningWith: payload.extracting(droppingFirst: start))
-        else { return }
-        video.setDecoderBufferSize(size)
+        if let size = DecoderBufferSize.ofMPEGVideo(in: payload) { video.setDecoderBufferSize(size) }
     }
 
     private mutating func appendVideo(_ packet: TSPacket, bytes: RawSpan, step: UInt8) {

@@ -8,6 +8,8 @@ package struct AudioLead {
 
     /// The lead. It shrinks at once, and grows by a millisecond with each frame.
     package private(set) var ticks: Int64
+    /// The shortest duration of audio that has filled a buffer so far.
+    package private(set) var shortestFill = Int64.max
     private let usual: Int64
 
     /// The lead of audio that is `usual` where the buffer holds that much.
@@ -23,7 +25,8 @@ package struct AudioLead {
     ) {
         ticks = min(usual, ticks + AudioLead.millisecond)
         guard let bufferSize, byteCount > 0, (1...MediaTime.ticksPerSecond).contains(duration) else { return }
-        let fitting = duration * Int64(bufferSize) / Int64(byteCount) - allowance
-        ticks = min(ticks, max(fitting, least) / AudioLead.millisecond * AudioLead.millisecond)
+        let fill = duration * Int64(bufferSize) / Int64(byteCount)
+        shortestFill = min(shortestFill, fill)
+        ticks = min(ticks, max(fill - allowance, least) / AudioLead.millisecond * AudioLead.millisecond)
     }
 }

@@ -10,6 +10,8 @@ public struct TSPacket: Equatable, Sendable {
     public static let nullPID: UInt16 = 0x1FFF
     /// The PID of the program association table.
     public static let programAssociationPID: UInt16 = 0
+    /// A null packet.
+    package static let nullBytes = [syncByte, 0x1F, 0xFF, 0x10] + repeatElement(0xFF, count: byteCount - 4)
 
     /// What the packet says of itself.
     public struct Flags: OptionSet, Sendable {
