@@ -84,8 +84,8 @@ final class MediaMuxer {
             return identity.language == nil || identity == stream.track.identity
         }
         if isDescribed, carried.count == output?.streams.count { return true }
-        try endVersion()
-        try open(carried)
+        let unchanged = carried.compactMap { streamOfTrack[$0]?.pid == pids[$0] ? pids[$0] : nil }
+        try beginVersion(carried, continuing: unchanged)
         if changes.isEmpty { return true }
         let notice = "\(changes); the transport stream has a new PMT version"
         if next.medium.isPlaylist {
@@ -104,14 +104,7 @@ final class MediaMuxer {
     func rename(to name: String) throws(StageError) {
         guard let program else { return }
         program.serviceName = name
-        // Written now, they would make the next frames of a lagging track late.
-        let waiting = ordered?.takeWaiting() ?? []
-        try endVersion()
-        try open(try carriedTracks(of: format))
-        for (frame, pid) in waiting {
-            guard let stream = output?.streams.first(where: { $0.pid == pid }) else { continue }
-            try ordered?.write(frame.sample, of: frame.track, to: stream)
-        }
+        try beginVersion(try carriedTracks(of: format), continuing: output?.streams.map(\.pid) ?? [])
     }
 
     /// Takes the frames of `next` for which the header has a stream, and no others.
@@ -182,6 +175,24 @@ final class MediaMuxer {
     func finish() throws(StageError) {
         try endVersion()
         program?.finish()
+    }
+
+    /// Begins new tables for the `carried` tracks. The last frames of the `continuing` PIDs go on waiting behind them:
+    /// written now, they would make the next frames of another track late.
+    private func beginVersion(_ carried: [Int], continuing pids: [Int32]) throws(StageError) {
+        let waiting = ordered?.takeWaiting() ?? []
+        let endedCount = waiting.lastIndex { !pids.contains($0.pid) }.map { $0 + 1 } ?? 0
+        try writeAgain(waiting[..<endedCount])
+        try endVersion()
+        try open(carried)
+        try writeAgain(waiting[endedCount...])
+    }
+
+    private func writeAgain(_ frames: ArraySlice<(frame: TrackFrame, pid: Int32)>) throws(StageError) {
+        for (frame, pid) in frames {
+            guard let stream = output?.streams.first(where: { $0.pid == pid }) else { continue }
+            try ordered?.write(frame.sample, of: frame.track, to: stream)
+        }
     }
 
     /// Ends what the current header describes.

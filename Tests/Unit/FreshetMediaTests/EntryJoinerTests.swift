@@ -34,6 +34,19 @@ import Testing
         #expect(try Probe.steps("v", played).allSatisfy { abs($0 - 0.04) < 0.001 })
     }
 
+    @Test func `audio that is ahead at a new PMT version does not make the next video late`() throws {
+        let long = "\(Clips.video) \(Clips.audio) \(Clips.h264) -vf trim=end=0.6 -af atrim=end=0.69"
+        let paths = [try clips.make("a.mp4", long), try clips.show("b.mp4", seconds: 0.6, "-s 96x64")]
+        let sent = try clips.send(options(paths, rounds: 3))
+        #expect(sent.notices.contains { $0.contains("new PMT version") })
+        let bytes = try Clips.read(sent.path)
+        let clocks = stride(from: 0, to: bytes.count, by: TSPacket.byteCount)
+            .compactMap { TSPacket(parsing: bytes.span.bytes, at: $0) }
+            .filter { $0.flags.contains(.hasClockReference) }.map(\.clockReference)
+        // The PCR of a late frame is one tick of 90 kHz after the last.
+        #expect(clocks.count > 80 && zip(clocks, clocks.dropFirst()).allSatisfy { $1 - $0 > 300 })
+    }
+
     @Test func `transcoded audio stays with its video`() throws {
         let click = "-f lavfi -i aevalsrc=between(t\\,0.2\\,0.25)*sin(3000*t):s=48000:d=0.593"
         let path = try clips.make("a.mkv", "\(Clips.video) \(click) -t 0.6 \(Clips.h264) -c:a flac")
