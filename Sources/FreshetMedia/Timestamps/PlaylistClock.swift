@@ -84,7 +84,13 @@ struct PlaylistClock {
     /// Takes note of a video or audio frame on the list's clock.
     mutating func note(_ sample: Sample, of track: MediaTrack) {
         let packet = sample.packet.pointee
-        let step = packet.dts - (lastDecode.updateValue(packet.dts, forKey: sample.track) ?? packet.dts)
+        var step = packet.dts - (lastDecode.updateValue(packet.dts, forKey: sample.track) ?? packet.dts)
+        // The first picture has no step, and may be the last one that is shown.
+        if step == 0, track.hasFrameRate {
+            let rate = track.attributes.frameRate
+            step = track.ffmpeg.calls.av_rescale_q(
+                1, AVRational(num: rate.den, den: rate.num), track.timeBase)
+        }
         let stop = track.ticks(packet.pts + (packet.duration > 0 ? packet.duration : max(0, step)))
         end = max(end ?? stop, stop)
         if track.isVideo { videoEnd = max(videoEnd ?? stop, stop) }
