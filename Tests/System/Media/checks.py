@@ -176,13 +176,19 @@ class Checks:
         """Smoothing lets the video of MPEG-TS fall behind its audio, by up to a second."""
         return self.recipe.container in TRANSPORT_STREAMS and self.recipe.smoothing not in ("", "0")
 
+    @property
+    def has_late_first_picture(self):
+        """Its end shows only at the next picture, if its PES packet states no length. Audio that is ahead comes first."""
+        is_open = self.recipe.container in TRANSPORT_STREAMS and self.recipe.habits and self.recipe.sound_lag < -2
+        return bool(is_open) or (self.is_smoothed_stream and self.is_late)
+
     def after_late_start(self, live):
         """An output that starts again for a late video has already passed the sound that is ahead of it."""
         return live | {"sound_start": live["start"] + max(0, -self.recipe.sound_lag) + 2}
 
     def of_hls(self, main, live):
         path = self.folder / "hls.ts"
-        if self.is_smoothed_stream and self.is_late and self.is_excused("serve", "HLS restarts for late video"):
+        if self.has_late_first_picture and self.is_excused("serve", "HLS restarts for late video"):
             # HLS starts again after the audio that it has, so the sound before its discontinuity is at other times.
             stream = path.read_bytes()
             packets = transport.packets(stream)
@@ -204,10 +210,10 @@ class Checks:
             (self.folder / f"audio{number}.mp4").write_bytes(audio)
             parts.append(self.read(f"video{number}.mp4"))
             parts[-1].tracks = self.read(f"audio{number}.mp4").tracks
-        restarts = (self.is_late or self.recipe.video_pause > 5) and self.is_excused(
-            "serve", "the page restarts for a track"
-        )
-        if self.is_smoothed_stream and self.is_late and self.is_excused("serve", "the page restarts for late video"):
+        # The page plays the audio alone after 5 s without a picture, also while it waits for its first keyframe.
+        lacks_pictures = self.recipe.video_pause > 5 or (bool(self.joined) and self.longest_gop > 5)
+        restarts = (self.is_late or lacks_pictures) and self.is_excused("serve", "the page restarts for a track")
+        if self.has_late_first_picture and self.is_excused("serve", "the page restarts for late video"):
             live = self.after_late_start(live)
         if self.recipe.habits and self.is_excused("serve", "the page repeats a GOP"):
             restarts = True

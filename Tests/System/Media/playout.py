@@ -216,7 +216,9 @@ def differences(plan, reading):
         if rest:
             yield f"it has {len(rest)} pictures behind the last entry"
         goal = min(goal, end)
-    if not -JOIN_TOLERANCE <= end - goal <= END_TOLERANCE:
+    # Containers differ by a frame or two in the lengths that they state, which a start in a later entry goes by.
+    slack = 2 * plan.entries[0].frame_span * bool(plan.first)
+    if not -JOIN_TOLERANCE - slack <= end - goal <= END_TOLERANCE:
         yield f"its last picture is {end - goal:.3f} s behind the end of the duration"
 
 

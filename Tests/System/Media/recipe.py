@@ -168,5 +168,8 @@ def choose_timing(recipe, chance):
     name = chance.choice(list(choices))
     if name:
         value = chance.choice(choices[name])
+        if name == "video_pause" and recipe.way == "rtmp" and not recipe.sounds:
+            # A publisher that sends nothing for 10 s is disconnected.
+            value = min(value, 7)
         setattr(recipe, name, value)
         recipe.seconds = max(recipe.seconds, 7 + int(abs(value)))
