@@ -189,12 +189,15 @@ final class Demuxer: FrameReader {
             guard isFile, let stream = streams[$0] else { return false }
             return stream.order == nil && PresentationOrder.applies(to: stream.follower.track)
         }
+        let delayed = streams.indices.filter {
+            isFile && !container.isMP4 && streams[$0]?.follower.track.parameters.pointee.video_delay ?? 0 > 0
+        }
         var frames: [TrackFrame] = []
         for _ in 0..<Demuxer.lookaheadLimit where !isAtEnd {
             let awaitsAudio = streams.contains {
                 $0?.follower.isDescribing == true && $0?.follower.track.parameters.pointee.sample_rate != 0
             }
-            let awaitsVideo = reordered.contains { index in
+            let awaitsVideo = (reordered + delayed).contains { index in
                 frames.count { $0.stream == index } < Demuxer.orderWitnessCount
             }
             let awaitsEdit =
@@ -206,6 +209,9 @@ final class Demuxer: FrameReader {
         for index in reordered
         where PresentationOrder.isMissing(in: frames.filter { $0.stream == index }, ffmpeg) {
             streams[index]?.order = PresentationOrder(ffmpeg)
+        }
+        for index in delayed where streams[index]?.order == nil {
+            DecodeTimes.correctStart(of: frames.filter { $0.stream == index })
         }
         return frames
     }

@@ -37,6 +37,20 @@ struct DecodeTimes {
         return true
     }
 
+    /// Moves the completed times of the first `pictures` of a video before the first stated one. They are later than that
+    /// where the video begins with an open GOP, whose leading pictures are shown before its keyframe.
+    static func correctStart(of pictures: [TrackFrame]) {
+        let completed = pictures.prefix(
+            Int(max(0, pictures.first?.track.parameters.pointee.video_delay ?? 0)))
+        for (picture, next) in zip(completed, pictures.dropFirst()).reversed() {
+            let packet = picture.sample.packet
+            let following = next.sample.packet.pointee.dts
+            if packet.pointee.dts >= following {
+                packet.pointee.dts = following - max(1, packet.pointee.duration)
+            }
+        }
+    }
+
     private func isUsable(_ time: Int64, _ track: MediaTrack) -> Bool {
         time == unknownTimestamp || ffmpeg.isClockTime(time, in: track.timeBase)
     }

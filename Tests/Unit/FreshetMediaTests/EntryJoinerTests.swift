@@ -63,6 +63,21 @@ import Testing
         #expect(starts.enumerated().allSatisfy { abs($1 - starts[0] - 0.6 * Double($0)) < 0.02 }, "\(starts)")
     }
 
+    @Test(arguments: ["libx264 -x264-params open-gop=1:b-adapt=0:scenecut=0", "mpeg2video"], [2, 3])
+    func `segments in Matroska that begin with leading pictures keep their rhythm`(codec: String, count: Int)
+        throws
+    {
+        let whole = try clips.make("whole.mkv", "\(Clips.video) -c:v \(codec) -bf \(count) -g 12")
+        _ = try Clips.run(
+            "ffmpeg",
+            [
+                "-v", "error", "-i", whole, "-c", "copy", "-f", "segment", "-segment_time", "0.4",
+                clips.path("%d.mkv"),
+            ])
+        let steps = try Probe.steps("v", clips.play(options([clips.path("0.mkv"), clips.path("1.mkv")])))
+        #expect(steps.count > 15 && steps.allSatisfy { abs($0 - 0.04) < 0.002 }, "\(steps)")
+    }
+
     @Test func `the segments of a recording play as one stream`() throws {
         let whole = try Clips.read(clips.show("whole.ts", seconds: 3))
         // The cuts fall inside frames and PES packets.
