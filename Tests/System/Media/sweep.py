@@ -115,7 +115,7 @@ def main():
     parser.add_argument("--keep", metavar="DIR", help="keep each seed's input, outputs and logs in a new folder there")
     parser.add_argument("--only", choices=PARTS, help="run only that part of each seed")
     parser.add_argument("--inside", help=argparse.SUPPRESS)
-    arguments = parser.parse_args()
+    arguments = parser.parse_intermixed_args()
     seeds = [seed for each in arguments.seeds for seed in each]
     if not os.access(arguments.program, os.X_OK):
         parser.error(f"{arguments.program} is no program")
