@@ -18,7 +18,7 @@ enum ModuleRules {
         "FreshetNet": [
             "FreshetCore", "FreshetWire", "FreshetThreads", "CLinux", "FreshetHTTP", "CTLS", "CCurl",
         ],
-        "FreshetMedia": ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CLinux"],
+        "FreshetMedia": ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CHEIF", "CLinux"],
         "FreshetSimulator": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetCoordinator", "FreshetGossip",

@@ -77,13 +77,13 @@ struct TierTests {
 
     @Test func `every step is in a tier, and the workflows run every tier`() async throws {
         let defined = try Repository.text("scripts/test-steps.sh").matches(of: /\nstep-([a-z-]+)\(\)/)
-        let tiers =
-            try await plan().steps + plan("--core").steps + plan("--system").steps + ["releases", "bench"]
+        let nightly = ["releases", "bench", "fresh-seeds"]
+        let tiers = try await plan().steps + plan("--core").steps + plan("--system").steps + nightly
         #expect(Set(defined.map { String($0.1) }).subtracting(["suites"]) == Set(tiers))
         let gate = try Repository.text(".ci/run")
         #expect(gate.contains("\nscripts/test ||") && gate.contains("\nscripts/test --core ||"))
         let workflow = try Repository.text(".github/workflows/system.yml")
-        for part in ["schedule:", "scripts/test --system", "scripts/test releases", "scripts/test bench"] {
+        for part in ["schedule:", "scripts/test --system"] + nightly.map({ "scripts/test \($0)" }) {
             #expect(workflow.contains(part))
         }
         #expect(try Repository.text(".github/workflows/release.yml").contains("workflows/system.yml"))
