@@ -14,7 +14,7 @@ HELP = [
     ("send", r". (--title|--start) ", "send has --title, and --start takes minutes and seconds"),
     (r".*\.json5", r"\+ --channel.title ", "the parts for channels get the title"),
     (r"channel-restream\.json5", r"- --multicast ", "the title takes a line of the short help of that part"),
-    (".*", r". --transcode ", "--transcode auto matches all tracks of a playlist"),
+    (".*", r". --(record\.)?transcode ", "--transcode auto matches all tracks of a playlist"),
     ("send", r". (INPUT|--latency) ", "send's help says that it receives a stream URL"),
     ("relay", rf"\+ (--({TREE_OPTIONS}) |freshet relay .* --name )", "relay has the options of a tree's source"),
     ("relay", r". --(to|announce|smoothing|children|token-file) ", "relay's help says how an option applies to its tree"),
@@ -27,7 +27,7 @@ def in_help(subject, line):
 
 
 def in_case(case, old, new):
-    plain = re.sub(r" (fill-tracks=false|program=\S+)", "", new.output)
+    plain = re.sub(r" +(fill-tracks=false|program=\S+)", "", new.output)
     if plain != new.output:
         new = dataclasses.replace(new, output=plain)
         reason = "a channel's title is its service name, and --transcode off adds no tracks to a playlist"
