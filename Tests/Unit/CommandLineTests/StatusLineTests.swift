@@ -13,7 +13,7 @@ struct StatusLineTests {
             "record", group.url(), file, "--verbose", listeningOn: group)
         let sent = try await Freshet.run(
             "send", TestMedia.clip("clip.ts"), "--to", group.url(), "--speed", "8", "--verbose")
-        #expect(sent.errorLines.first == "freshet: sending to \(group.host):\(group.port) on lo, TTL 1")
+        #expect(sent.complaints.first == "freshet: sending to \(group.host):\(group.port) on lo, TTL 1")
         let lines = try await recorder.end().errorLines
         #expect(lines.first == "freshet: waiting for \(group.host):\(group.port) on interface lo")
         #expect(lines.contains { $0.hasPrefix("freshet: receiving from ") })
