@@ -192,13 +192,19 @@ final class Demuxer: FrameReader {
         let delayed = streams.indices.filter {
             isFile && !container.isMP4 && streams[$0]?.follower.track.parameters.pointee.video_delay ?? 0 > 0
         }
+        var pictureCounts: [Int: Int] = [:]
+        for index in delayed {
+            let delay = Int(streams[index]?.follower.track.parameters.pointee.video_delay ?? 0)
+            pictureCounts[index] = delay + 1
+        }
+        for index in reordered { pictureCounts[index] = Demuxer.orderWitnessCount }
         var frames: [TrackFrame] = []
         for _ in 0..<Demuxer.lookaheadLimit where !isAtEnd {
             let awaitsAudio = streams.contains {
                 $0?.follower.isDescribing == true && $0?.follower.track.parameters.pointee.sample_rate != 0
             }
-            let awaitsVideo = (reordered + delayed).contains { index in
-                frames.count { $0.stream == index } < Demuxer.orderWitnessCount
+            let awaitsVideo = pictureCounts.contains { index, count in
+                frames.count { $0.stream == index } < count
             }
             let awaitsEdit =
                 container.isMP4 && !isEndless

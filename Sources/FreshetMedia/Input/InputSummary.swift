@@ -50,8 +50,7 @@ enum InputSummary {
                 file, head: head, isHeadWhole: isWhole, name: path, indexing: nil)
         else { return [] }
         var piece = [UInt8](repeating: 0, count: 64 << 10)
-        var rest: [UInt8] = []
-        var offset = input.cutByteCount
+        var framer = TSFramer()
         var search = Search()
         var reader = ProgramReader()
         var readCount = 0
@@ -59,13 +58,9 @@ enum InputSummary {
             let count = piece.withUnsafeMutableBytes { (try? input.bytes.read(into: $0)) ?? 0 }
             if count == 0 { break }
             readCount += count
-            rest += piece[..<count]
-            while offset + TSPacket.byteCount <= rest.count {
-                search.take(rest.span.bytes.extracting(offset..<offset + TSPacket.byteCount), reader: &reader)
-                offset += TSPacket.byteCount
+            framer.forEachPacket(in: piece.span.bytes.extracting(first: count)) {
+                search.take($0, reader: &reader)
             }
-            rest.removeFirst(min(offset, rest.count))
-            offset = 0
         }
         return search.streams.map { stream in
             stream.name + (search.size.flatMap { stream.pid == search.video?.pid ? " \($0)" : nil } ?? "")

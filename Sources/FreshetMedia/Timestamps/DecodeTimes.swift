@@ -59,7 +59,7 @@ struct DecodeTimes {
     /// rate. Frames read before libavformat knew the codec's rate do not say, and those that say more than a day
     /// are not believed.
     private func duration(of packet: UnsafeMutablePointer<AVPacket>, _ track: MediaTrack) -> Int64 {
-        let (rate, base) = (track.attributes.frameRate, track.timeBase)
+        let base = track.timeBase
         let said = ffmpeg.calls.av_rescale_q(packet.pointee.duration, base, .microseconds)
         if (1...DecodeTimes.longestMicroseconds).contains(said) { return packet.pointee.duration }
         packet.pointee.duration = 0
@@ -70,7 +70,6 @@ struct DecodeTimes {
             packet.pointee.duration = duration
             return duration
         }
-        guard rate.num > 0, rate.den > 0, base.num > 0 else { return 0 }
-        return Int64(rate.den) * Int64(base.den) / (Int64(rate.num) * Int64(base.num))
+        return track.frameDuration
     }
 }

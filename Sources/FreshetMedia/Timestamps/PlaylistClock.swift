@@ -86,11 +86,7 @@ struct PlaylistClock {
         let packet = sample.packet.pointee
         var step = packet.dts - (lastDecode.updateValue(packet.dts, forKey: sample.track) ?? packet.dts)
         // The first picture has no step, and may be the last one that is shown.
-        if step == 0, track.hasFrameRate {
-            let rate = track.attributes.frameRate
-            step = track.ffmpeg.calls.av_rescale_q(
-                1, AVRational(num: rate.den, den: rate.num), track.timeBase)
-        }
+        if step == 0, track.hasFrameRate { step = track.frameDuration }
         let stop = track.ticks(packet.pts + (packet.duration > 0 ? packet.duration : max(0, step)))
         end = max(end ?? stop, stop)
         if track.isVideo { videoEnd = max(videoEnd ?? stop, stop) }

@@ -132,6 +132,12 @@ final class MediaTrack: @unchecked Sendable {
         attributes.frameRate.den > 0
             && (1...240).contains(attributes.frameRate.num / attributes.frameRate.den)
     }
+    /// How long a frame lasts at the stated frame rate, in the track's time base; 0 where no rate is stated.
+    var frameDuration: Int64 {
+        let rate = attributes.frameRate
+        guard rate.num > 0, rate.den > 0, timeBase.num > 0 else { return 0 }
+        return Int64(rate.den) * Int64(timeBase.den) / (Int64(rate.num) * Int64(timeBase.num))
+    }
     var identity: TrackIdentity { TrackIdentity(self) }
 
     /// `ticks` of the track's time base, in microseconds.

@@ -2,6 +2,7 @@ internal import FreshetCore
 internal import FreshetGateway
 internal import FreshetMedia
 internal import FreshetNet
+internal import FreshetWire
 
 /// Sends a channel's stream to one SRT reader, from the ring of the channel's HTTP clients.
 ///
@@ -18,7 +19,6 @@ final class SRTReader {
     private static let probeInterval = Nanoseconds.seconds(1)
     /// One that stays stalled for so long is disconnected, as an HTTP client is.
     private static let stallTimeout = Nanoseconds.seconds(30)
-    private static let nullPacket: [UInt8] = [0x47, 0x1F, 0xFF, 0x10] + repeatElement(0xFF, count: 184)
     /// Just below the size of libsrt's send buffer.
     private static let unacknowledgedLimit = 8000
     /// A reader drops what it holds when the connection closes, so it gets its latency and this to play the end.
@@ -105,6 +105,6 @@ final class SRTReader {
         let isFirst = probeDeadline == nil
         if isFirst { stallEnd = now + SRTReader.stallTimeout } else if now >= stallEnd { return .ended }
         probeDeadline = now + SRTReader.probeInterval
-        return isFirst || SRTReader.nullPacket.withUnsafeBytes(socket.send) ? .busy : .ended
+        return isFirst || TSPacket.nullBytes.withUnsafeBytes(socket.send) ? .busy : .ended
     }
 }
