@@ -12,6 +12,7 @@ declare -A builds_of=(
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
     [recording]=release-build [recording-core]=release-build [protection]=release-build [protection-core]=release-build
+    [screens]=release-build [screens-core]=release-build
     [fresh-seeds]=release-build [reload]=release-build [reload-core]=release-build [debian-build]=release-build
     [systemd]="release-build debian-build" [portable]="release-build debian-build"
     [untimed]="system-build release-build" [network]="system-build release-build"
@@ -158,6 +159,10 @@ step-media() {
 step-media-core() {
     scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" --only outputs 1..10 "${media_seeds[@]}" &&
         scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" --only players 0..9
+}
+step-screens() { scripts/ordinary-host Tests/System/Screens/screens.py "$release_program" "$@"; }
+step-screens-core() {
+    step-screens windows_have_the_title the_first_player_that_can_run_is_taken a_clip_is_shown_to_its_end
 }
 step-recording() {
     local folder=Tests/System/Recording name
