@@ -30,7 +30,8 @@ struct TreeTable {
                 integer($0["latency"]).flatMap { $0 > 0 ? "\($0) ms" : nil }
             },
             Column(title: "CHILDREN", priority: 7) {
-                "\(number($0["children"]) ?? "-")/\(number($0["slots"]) ?? "-")"
+                guard let children = number($0["children"]) else { return nil }
+                return "\(children)/\(number($0["slots"]) ?? "-")"
             },
             // As the member said, or about as much as it measured.
             Column(title: "UPLINK", priority: 4) {
@@ -55,8 +56,8 @@ struct TreeTable {
         ]
     }
 
-    /// Levels beyond this are not indented further.
-    private static let indentLimit = 10
+    /// What is said of a stream that is over.
+    static let endedPhase = "the source has ended"
     /// So many sites have a line in the summary.
     private static let siteLimit = 6
 
@@ -72,16 +73,16 @@ struct TreeTable {
         var pages = [page]
         if case .array(let scaled)? = page["renditions"] { pages += scaled }
         let trees = pages.map(TreeTable.members)
-        let rows = zip(pages, trees).flatMap { TreeTable.rows(TreeTable.addCaches(of: $0, to: $1)) }
+        let members = Array(trees.joined())
+        let rows =
+            zip(pages, trees).flatMap { TreeOutline.rows(TreeTable.addCaches(of: $0, to: $1)) }
+            + pages.flatMap(TreeTable.failures).map { TreeOutline.Row(member: $0, branches: "") }
+        let names = MemberNames(rows.map(\.member))
         rowCount = rows.count
         summary =
-            TreeTable.summary(pages, Array(trees.joined())) + TreeTable.starved(Array(trees.joined()))
+            TreeTable.summary(pages, members, names) + TreeTable.starved(members, names)
             + TreeTable.renditions(pages) + TreeTable.sites(pages)
-        let names = rows.map { row in
-            String(repeating: " ", count: min(row.indent, TreeTable.indentLimit))
-                + (TreeTable.number(row.member["member"]) ?? "-")
-        }
-        add("MEMBER", priority: .max, names)
+        add("MEMBER", priority: .max, rows.map { $0.branches + names.name(of: $0.member) })
         for column in TreeTable.columns
         where column.needs.isEmpty || column.needs.contains(where: { page[$0] != nil }) {
             let cells = rows.map { column.cell($0.member) }
@@ -119,12 +120,24 @@ struct TreeTable {
         return (head + lines(0..<rowCount, width: width)).joined(separator: "\n")
     }
 
-    /// The members of `page`, each with the page's `rendition`.
+    /// The members of `page`, each with the page's `rendition`, and with `ended`.
     private static func members(of page: JSONValue) -> [JSONValue] {
         guard case .array(let members)? = page["tree"] else { return [] }
+        let shared = ["rendition", "ended"].compactMap { name in
+            page[name].map { JSONMember(name: name, value: $0) }
+        }
         return members.map { member in
-            guard case .object(let fields) = member, let name = page["rendition"] else { return member }
-            return .object(fields + [JSONMember(name: "rendition", value: name)])
+            guard case .object(let fields) = member else { return member }
+            return .object(fields + shared)
+        }
+    }
+
+    /// The members that have failed, each with `failed`.
+    private static func failures(of page: JSONValue) -> [JSONValue] {
+        guard case .array(let failures)? = page["failures"] else { return [] }
+        return failures.map { failure in
+            guard case .object(let fields) = failure else { return failure }
+            return .object(fields + [JSONMember(name: "failed", value: .boolean(true))])
         }
     }
 
@@ -182,75 +195,50 @@ struct TreeTable {
         return rows
     }
 
-    /// The members, each before its children.
-    private static func rows(_ members: [JSONValue]) -> [(member: JSONValue, indent: Int)] {
-        let known = Set(members.compactMap { integer($0["member"]) })
-        var children: [Int64: [JSONValue]] = [:]
-        var pending: [(member: JSONValue, indent: Int)] = []
-        for member in members.reversed() {
-            if let parent = integer(stripeReport(member)?["parent"]), known.contains(parent) {
-                children[parent, default: []].append(member)
-            } else {
-                pending.append((member, 0))
-            }
-        }
-        var rows: [(member: JSONValue, indent: Int)] = []
-        while let next = pending.popLast() {
-            rows.append(next)
-            let below = integer(next.member["member"]).flatMap { children.removeValue(forKey: $0) } ?? []
-            pending += below.map { ($0, next.indent + 1) }
-        }
-        return rows
-    }
-
-    private static func summary(_ pages: [JSONValue], _ members: [JSONValue]) -> [String] {
+    private static func summary(
+        _ pages: [JSONValue], _ members: [JSONValue], _ names: MemberNames
+    ) -> [String] {
         let page = pages[0]
-        func count(_ name: String) -> String {
-            let counts = (name == "stripes" ? [page] : pages).compactMap { integer($0[name]) }
-            return counts.isEmpty ? "-" : "\(counts.reduce(0, &+))"
+        func total(_ keys: String...) -> Int64 {
+            keys.flatMap { key in pages.compactMap { integer($0[key]) } }.reduce(0, &+)
         }
-        let phase =
-            page["ended"] == .boolean(true) ? "over" : integer(page["epoch"]) == 0 ? "no source" : "live"
+        func counted(_ count: Int64, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+        var facts = [phase(of: page, members), counted(total("members"), "member")]
+        facts += [counted(total("viewers"), "viewer"), "\(megabits(page["rate"]) ?? "-") Mbit/s"]
+        if let stripes = integer(page["stripes"]), stripes > 1 { facts.append(counted(stripes, "stripe")) }
         let troubles = ["starved", "congested", "damaged"].compactMap { name in
             let count = members.count { $0[name] == .boolean(true) }
             return count > 0 ? "; \(count) \(name)" : nil
         }
+        let first = members.filter { $0["firstDamaged"] == .boolean(true) }
         return [
-            "\(string(page["name"]) ?? "-"): \(phase), \(count("members")) members, \(count("viewers")) viewers, "
-                + "\(megabits(page["rate"]) ?? "-") Mbit/s, \(count("stripes")) stripes",
-            "moved \(count("moved")), regrafted \(count("regrafted")), failed \(count("failed"))"
-                + troubles.joined() + damageOrigin(members),
+            "\(string(page["name"]) ?? "-"): \(facts.joined(separator: ", "))",
+            "\(counted(total("moved", "regrafted"), "parent change")), \(counted(total("failed"), "failed member"))"
+                + troubles.joined() + (first.isEmpty ? "" : ", first at \(names.list(first))"),
         ] + (string(page["coordinator"]).map { ["coordinator \($0)"] } ?? [])
     }
 
-    /// Names the first few members at which damage begins.
-    private static func damageOrigin(_ members: [JSONValue]) -> String {
-        let first = members.filter { $0["firstDamaged"] == .boolean(true) }
-        return first.isEmpty ? "" : ", first at \(names(of: first))"
+    private static func phase(of page: JSONValue, _ members: [JSONValue]) -> String {
+        if page["ended"] == .boolean(true) { return endedPhase }
+        if integer(page["epoch"]) == 0 { return "no source" }
+        return members.first(where: isSource)?["connected"] == .boolean(true)
+            ? "live" : "the source is disconnected"
     }
 
     /// For each cause, a line that explains it and one with the members that it starves.
-    private static func starved(_ members: [JSONValue]) -> [String] {
+    private static func starved(_ members: [JSONValue], _ names: MemberNames) -> [String] {
         let byCause = Dictionary(grouping: members) { string($0["explanation"]) ?? "" }
         return byCause.filter { !$0.key.isEmpty }.sorted { $0.key < $1.key }.flatMap { explanation, starved in
-            ["starved: \(names(of: starved))", "cause: \(explanation)"]
+            ["starved: \(names.list(starved))", "cause: \(explanation)"]
         }
-    }
-
-    /// The first few of `members`.
-    private static func names(of members: [JSONValue]) -> String {
-        let names = members.prefix(3).map {
-            isSource($0) ? "the source" : "member \(number($0["member"]) ?? "-")"
-        }
-        return names.joined(separator: ", ") + (members.count > 3 ? " and \(members.count - 3) more" : "")
     }
 
     // MARK: Cells
 
-    private static func isSource(_ member: JSONValue) -> Bool { member["role"] == .string("source") }
+    static func isSource(_ member: JSONValue) -> Bool { member["role"] == .string("source") }
 
     /// Its report on the first stripe.
-    private static func stripeReport(_ member: JSONValue) -> JSONValue? {
+    static func stripeReport(_ member: JSONValue) -> JSONValue? {
         if case .array(let stripes)? = member["places"] { return stripes.first }
         return nil
     }
@@ -260,6 +248,8 @@ struct TreeTable {
     }
 
     private static func state(_ member: JSONValue) -> String? {
+        if member["failed"] == .boolean(true) { return "failed" }
+        if member["ended"] == .boolean(true) { return "ended" }
         if member["connected"] != .boolean(true) { return "absent" }
         if let trouble = ["starved", "congested", "damaged"].first(where: { member[$0] == .boolean(true) }) {
             return member["firstDamaged"] == .boolean(true) ? trouble + "*" : trouble
@@ -273,7 +263,7 @@ struct TreeTable {
         return isSource(member) || megabits(member["rate"]) == nil ? nil : number(member["received"])
     }
 
-    private static func integer(_ value: JSONValue?) -> Int64? {
+    static func integer(_ value: JSONValue?) -> Int64? {
         if case .integer(let number)? = value { return number }
         return nil
     }

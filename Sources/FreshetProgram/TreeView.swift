@@ -1,6 +1,6 @@
 /// The part of a ``TreeTable`` that a terminal shows: its heading, the rows that fit, and a status line.
 struct TreeView {
-    /// The last table; `nil` before the first.
+    /// The last table; `nil` while there is no connection.
     var table: TreeTable?
     /// What is wrong with the connection now.
     var trouble: String?

@@ -44,6 +44,18 @@ struct Departures {
         tree.members.watch(member)
     }
 
+    /// `member` does not answer. Unless it was leaving anyway, it counts as failed.
+    mutating func noteFailure(of member: Int, removingAfter delay: Nanoseconds, in tree: inout TreeModel) {
+        let record = tree.members[member]
+        if member != tree.source, !isScheduled(record.id), !record.departure.isAnnounced {
+            tree.tally.failedCount += 1
+            if tree.failures.count == FailedMember.limit { tree.failures.removeFirst() }
+            tree.failures.append(
+                FailedMember(id: record.id, address: record.endpoint.address, time: tree.now))
+        }
+        schedule(member, after: delay, in: &tree)
+    }
+
     /// A child has left `member`. If that is leaving and has no other child, it is removed sooner.
     mutating func noteHandover(from member: Int, in tree: borrowing TreeModel) {
         let id = tree.members[member].id

@@ -20,7 +20,7 @@ struct Failover {
     mutating func advance(in tree: inout TreeModel) {
         // All failed members are suspended before the first orphan gets a parent.
         for member in FailureDetector.takeFailed(in: &tree) {
-            departures.schedule(member, after: .zero, in: &tree)
+            departures.noteFailure(of: member, removingAfter: .zero, in: &tree)
         }
         departures.removeDue(in: &tree)
     }
@@ -220,7 +220,7 @@ struct Failover {
             let graceInterval = Self.wasOnTrial(child, at: parent, in: tree) ? Self.trialGraceInterval : .zero
             FailureDetector.probe(parent, allowing: graceInterval, in: &tree)
         } else {
-            departures.schedule(parent, after: Self.removalDelay, in: &tree)
+            departures.noteFailure(of: parent, removingAfter: Self.removalDelay, in: &tree)
         }
     }
 }

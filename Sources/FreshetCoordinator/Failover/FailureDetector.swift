@@ -69,7 +69,6 @@ struct FailureDetector {
                 failed.append(member)
             }
         }
-        tree.tally.failedCount += failed.count
         return failed
     }
 

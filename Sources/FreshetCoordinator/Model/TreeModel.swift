@@ -27,6 +27,8 @@ struct TreeModel: ~Copyable {
     var tokenIssuer: AdmissionTokenIssuer
     var outbox = ControlOutbox()
     var tally = Coordinator.Tally()
+    /// The members that have failed last, oldest first.
+    var failures: [FailedMember] = []
     /// After a restart, members are expected back until then.
     var rebuildDeadline: Instant?
 

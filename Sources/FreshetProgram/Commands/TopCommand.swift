@@ -27,11 +27,12 @@ struct TopCommand {
                 HelpSection(
                     heading: "Columns",
                     rows: [
-                        ("MEMBER", "its number, indented below its parent"),
+                        ("MEMBER", "the last digits of its number, below its parent"),
                         (
                             "STATE",
                             "ok; waiting; starved: gets nothing; congested: its path is too slow; "
-                                + "damaged: loses packets; absent. With *, the damage begins there"
+                                + "damaged: loses packets (with *, the damage begins there); absent: disconnected; "
+                                + "failed: removed in the last ten minutes for not answering; ended"
                         ),
                         ("DEPTH", "hops from the source"),
                         ("MBIT/S", "bit rate received"), ("IN TIME", "packets of 1000 that arrived in time"),
@@ -66,6 +67,9 @@ struct TopCommand {
     private let interval: Nanoseconds
     /// What was last told to be wrong, since the last look.
     private var trouble: String?
+    /// The page that was last shown, until the connection is lost.
+    private var lastPage: JSONValue?
+    private var hasSourceEnded = false
     /// What the screen shows; `nil` when the tables are printed one after the other.
     private var view: TreeView?
     /// The screen is compared with the terminal's size so often.
@@ -147,7 +151,7 @@ struct TopCommand {
             case .connected: requestDeadline = .zero
             case .disconnected(let reason):
                 requestDeadline = nil
-                try report(reason)
+                try reportLoss(reason)
             case .refused(let reason): throw PipelineError(.failure, reason)
             case .message(let text):
                 try show(text)
@@ -171,9 +175,20 @@ struct TopCommand {
             throw PipelineError(.failure, "the coordinator refuses: \(reason)")
         }
         if case .string(let reason)? = page["error"] { return try report(reason) }
+        lastPage = page
         guard view != nil else { return print(TreeTable(page).text(width: Screen.size?.columns)) }
         view?.table = TreeTable(page)
         view?.trouble = nil
+    }
+
+    /// The connection is lost, so the last table is out of date. A source that is its own coordinator has ended with that.
+    private mutating func reportLoss(_ reason: String) throws(PipelineError) {
+        view?.table = nil
+        if let page = lastPage.take(), case .array(let members)? = page["tree"] {
+            let isOwn = members.contains { $0["atCoordinator"] == .boolean(true) }
+            hasSourceEnded = page["ended"] == .boolean(true) || isOwn && reason == "the coordinator stops"
+        }
+        try report(hasSourceEnded ? "\(TreeTable.endedPhase); waiting for the next" : reason)
     }
 
     /// Ends a single look; of many, says what is wrong once, however often it is tried again.

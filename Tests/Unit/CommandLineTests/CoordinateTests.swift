@@ -40,6 +40,42 @@ struct CoordinateTests {
         _ = try await again.stop()
     }
 
+    @Test("top draws a chain, a relay that was killed, and the source's end")
+    func drawsTree() async throws {
+        let words = "--loop --name show --listen 127.0.0.1:0 --children 1".split(separator: " ").map(
+            String.init)
+        let source = try Running(
+            Freshet.path, ["send", Repository.root.path + "/media/clip.mp4"] + words,
+            environment: ["XDG_STATE_HOME": scratch.path])
+        var url = ""
+        try await wait(for: "the join URL", within: 30) {
+            url =
+                source.errors.split(whereSeparator: \.isWhitespace).first { $0.hasPrefix("freshet://") }.map(
+                    String.init) ?? ""
+            return source.errors.contains(url + "\n") && !url.isEmpty
+        }
+        var viewers: [Running] = []
+        for branch in ["\n└─", "\n  └─"] {
+            viewers.append(try Freshet.start("watch", url, "--out", "/dev/null"))
+            try await waitForOutput(of: Freshet.start("top", url, "--once"), within: 60) {
+                $0.contains(branch)
+            }
+        }
+        _ = try await viewers[0].stop(SIGKILL)
+        var table = ""
+        try await waitForOutput(of: Freshet.start("top", url, "--once"), within: 60) {
+            table = $0
+            return $0.contains(" failed  ") && $0.contains("2 members")
+        }
+        #expect(table.contains("1 failed member") && table.contains("\nsource "), "\(table)")
+        #expect(table.contains(#/\n\d{4,6} +- +failed/#), "\(table)")
+        let top = try Freshet.start("top", url, "--every", "100ms")
+        try await wait(for: "a table", within: 30) { top.output.contains("show: live") }
+        _ = try await source.stop()
+        try await wait(for: "the end", within: 30) { top.errors.contains("the source has ended") }
+        for running in [top, viewers[1]] { _ = try await running.stop() }
+    }
+
     @Test("With --stay, --timeout still ends a wait for the first stream")
     func stayTimeout() async throws {
         let (coordinator, url) = try await start("--stream", "show")

@@ -55,6 +55,15 @@ enum StreamPage {
         counts(stream, &writer)
         caches(stream, &writer)
         sites(stream, &writer)
+        writer.array("failures") { writer in
+            for failure in stream.coordinator.failures(at: now) {
+                writer.object { writer in
+                    writer.member("member", failure.id.number)
+                    writer.member("address", failure.address.description)
+                    writer.member("seconds", (now - failure.time).count / 1_000_000_000)
+                }
+            }
+        }
         writer.array("tree") { writer in
             for member in stream.coordinator.members {
                 guard let record = stream.coordinator.record(of: member) else { continue }
