@@ -60,6 +60,7 @@ private func fuzzRTCP(_ bytes: RawSpan, allowsReducedSize: Bool) {
     _ = SourceStatus(bytes)
     if let notice = BridgeNotice(in: bytes) { precondition(notice.rank <= 15 * StripeSet.countLimit) }
     if PaddingMessage(in: bytes) != nil { precondition(bytes.byteCount >= 28) }
+    if ClockMessage(in: bytes) != nil { precondition(bytes.byteCount == 32) }
     guard var packets = CompoundPacket(parsing: bytes, allowsReducedSize: allowsReducedSize) else { return }
     var count = 0
     while let packet = packets.next() {

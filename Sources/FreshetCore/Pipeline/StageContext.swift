@@ -22,6 +22,18 @@ package final class SharedStageState {
     package var isOnBackup = false
     /// The source is a receiver, whose sender does not heed back-pressure.
     package var isReceivedLive = false
+    /// When the packet is due that the jitter buffer has released last, if it releases packets early.
+    package var releaseDue = Instant.zero
+    /// How long after the jitter buffer a player shows the stream.
+    package var outputDelay = Nanoseconds.zero
+    /// Until then, the receiver asks for the source's clock.
+    package var sourceClockDemand = Instant.zero
+    /// The best answer of late.
+    package var sourceClock: SourceClockReading?
+    /// While that is asked for: the PCR at which a tree's source has last sent the unscaled stream, and when.
+    package var sourceDeparture: (reference: MediaTime, instant: Instant)?
+    /// And for each SSRC that is smoothed: by how many ticks its PCR is behind the packets' media time.
+    package var smoothingDelays: [UInt32: Int64] = [:]
 
     /// The state at the start of a run.
     package init() {}

@@ -16,6 +16,7 @@ package struct SenderNode: ~Copyable {
     private var isEnding = false
     private var linger = SenderLinger()
     private var buffer = DatagramBuffer()
+    private var clock = ClockResponder()
     private var others = OtherSenders()
     private var opening: SenderOpening
     /// When the first packet that was left in the input is due.
@@ -98,6 +99,7 @@ package struct SenderNode: ~Copyable {
         for _ in 0..<count {
             guard let packet = packets.popFirst() else { break }
             reports.note(packet, now: context.now)
+            clock.noteDeparture(packet.info, now: context.now)
             if let fec {
                 fec.note(packet, now: context.now)
                 sendFEC(fec, by: output, counters: &context.counters)
@@ -189,11 +191,20 @@ package struct SenderNode: ~Copyable {
     /// The driver polls its RTCP sockets. Retransmission then runs in this turn, even if no datagram has come.
     package mutating func notePoll(now: Instant) { repair?.wake(now: now) }
 
-    /// A datagram came to the RTCP socket of `channel`, or to the RTCP port of its group.
+    /// A datagram came to the RTCP socket of `channel`, or to the RTCP port of its group. `arrival` is when, if that was
+    /// before this turn.
     package mutating func receive(
-        _ bytes: RawSpan, from sender: PeerAddress, channel: Int, by output: some SenderOutput,
+        _ bytes: RawSpan, from sender: PeerAddress, channel: Int, arrival: Instant? = nil,
+        by output: some SenderOutput,
         context: inout StageContext
     ) {
+        if let request = ClockMessage(in: bytes) {
+            guard let index = destinations.firstIndex(where: { $0.channel == channel }),
+                let answer = clock.answer(request, arrival: arrival ?? context.now, context: &context)
+            else { return }
+            let count = buffer.write { answer.write(into: &$0) }
+            return buffer.read(count) { output.send($0, from: .control, of: index, to: sender) }
+        }
         if reports.isOfAnotherStream(bytes),
             let index = destinations.firstIndex(where: { $0.channel == channel && $0.hasMembers })
         {

@@ -26,12 +26,14 @@ package struct StreamNode: ~Copyable {
     private var intake: Intake
     private var authenticator: Authenticator?
     private let output: any NodeOutput
+    private let clock: ClockExchange
     private var queue: PacketBatch
 
     /// A node that has received nothing.
     package init(_ configuration: Configuration, output: any NodeOutput, context: inout StageContext) {
         self.configuration = configuration
         self.output = output
+        clock = ClockExchange(output: output)
         intake = Intake(now: context.now, firstEpoch: configuration.firstEpoch)
         intake.isSwitch = configuration.tree?.node.join.isSwitching ?? false
         let latency = configuration.tree?.repair.latency ?? configuration.latency
@@ -70,6 +72,7 @@ package struct StreamNode: ~Copyable {
         case .control(let path): receiveControl(packet, path, sender, context: &context)
         case .fec(let path): direct.readFEC(packet.bytes, path, sender, context: &context)
         case .member(let path), .segment(let path):
+            if clock.read(packet, from: sender, direct.paths[path], context: &context) { return }
             direct.paths[path].group?.read(packet.bytes, from: sender, isSource: false, now: context.now)
         }
     }
@@ -108,6 +111,7 @@ package struct StreamNode: ~Copyable {
 
     /// A tree's source sends `packet`.
     package mutating func originate(_ packet: borrowing Packet, context: inout StageContext) {
+        clock.noteDeparture(packet.info, isScaled: tree?.forwarder.isScaled == true, context: &context)
         tree?.originate(packet, context: &context)
     }
 
@@ -157,6 +161,7 @@ package struct StreamNode: ~Copyable {
     private mutating func receiveControl(
         _ packet: borrowing Packet, _ path: Int, _ sender: PeerAddress, context: inout StageContext
     ) {
+        if clock.read(packet, from: sender, direct.paths[path], context: &context) { return }
         let arrival = packet.info.arrival
         if let bytes = GroupRetransmission.packet(in: packet.bytes) {
             return receiveRetransmission(bytes, path, sender, on: .control, at: arrival, context: &context)
@@ -203,6 +208,7 @@ package struct StreamNode: ~Copyable {
             {
                 return
             }
+            if tree.peek({ clock.read(packet, from: sender, $0.node, context: &context) }) == true { return }
             tree?.read(packet, from: sender, context: &context)
             if let known = tree?.sequenceAfterOutage(intake, now: context.now) { intake.realign(near: known) }
             return
@@ -399,6 +405,10 @@ package struct StreamNode: ~Copyable {
         takeHeld(context: &context)
         try tree?.advance(context: &context)
         if hasEnded { return }
+        if context.now < context.shared.sourceClockDemand, intake.hasSource, intake.isRTP {
+            tree.peek { clock.ask($0.node, now: context.now) }
+                ?? clock.ask(direct, ssrc: intake.ssrc, now: context.now)
+        }
         let isOver = direct.judge(&intake, isDrained: isDrained, context: &context)
         let isLastSource = hasSignedEnd && !configuration.stays && !direct.admission.hasStandby(context.now)
         guard isOver || isLastSource || tree?.isComplete == true else { return }

@@ -38,6 +38,7 @@ struct SmoothStage: Stage, ~Copyable {
     private var smoother: Smoother?
     private var held = PacketBatch(capacity: SmoothStage.probationCount)
     private var probationEnd: Instant?
+    private var publishedSSRC: UInt32?
     private var hasBegun = false
 
     static func heldCount(arguments: StageArguments) -> Int { arguments.flag("tree") ? probationCount : 0 }
@@ -69,6 +70,16 @@ struct SmoothStage: Stage, ~Copyable {
         guard hasBegun else { return }
         if !held.isEmpty { rule.move(&held, through: &smoother, into: &output, context: &context) }
         if held.isEmpty { rule.move(&input, through: &smoother, into: &output, context: &context) }
+        if context.now < context.shared.sourceClockDemand, !output.isEmpty {
+            publishDelay(of: output[0].info.ssrc, in: context.shared)
+        }
+    }
+
+    private mutating func publishDelay(of ssrc: UInt32, in shared: SharedStageState) {
+        if let former = exchange(&publishedSSRC, with: ssrc), former != ssrc {
+            shared.smoothingDelays[former] = nil
+        }
+        shared.smoothingDelays[ssrc] = smoother.peek { $0.delay }
     }
 
     mutating func finish(into output: inout PacketBatch, context: inout StageContext) throws(StageError)

@@ -56,6 +56,9 @@ struct Smoother: ~Copyable {
         lastInput = now
     }
 
+    /// By how many ticks the PCR is behind the media time of the datagrams.
+    var delay: Int64 { writer?.delay ?? 0 }
+
     /// True when frames can only be delayed.
     var isLive: Bool { source.isLive }
 

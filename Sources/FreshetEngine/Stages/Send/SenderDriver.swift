@@ -126,10 +126,11 @@ final class SenderDriver {
 
     private func read(_ port: ControlPort, channel: Int, context: inout StageContext) {
         let isDrained = port.read(limit: SenderDriver.batchLimit, context: &context) {
-            packet, sender, _, context in
+            packet, sender, arrival, context in
             if sender.scope != 0 { output.channel(channel).replyScope = sender.scope }
             node.receive(
-                packet.bytes, from: sender.peerAddress, channel: channel, by: output, context: &context)
+                packet.bytes, from: sender.peerAddress, channel: channel, arrival: arrival, by: output,
+                context: &context)
         }
         if !isDrained { context.isControlReadable = true }
     }
