@@ -20,8 +20,16 @@ public struct JitterStage: Stage, ~Copyable {
                     "playout delay after a packet's earliest possible arrival; auto: set by the receiving stage"
                 ),
                 StageParameter(
+                    "delay", .duration, default: "",
+                    "play out this long after the source has sent a packet, if that leaves the latency for repairs"
+                ),
+                StageParameter(
                     "batch", .duration, default: "0",
                     "release packets up to this much early, in batches"),
+                StageParameter(
+                    "early", .duration, default: "0",
+                    "release RTP packets that are in order this much early, for a player stage that keeps their time"
+                ),
                 StageParameter(
                     "capacity", .integer(64...1_048_576), default: "",
                     "buffer size in packets; by default the latency at 100 Mbit/s, from 8192 to 65536"),
@@ -33,11 +41,13 @@ public struct JitterStage: Stage, ~Copyable {
 
     private var latency: Nanoseconds
     private let batch: Nanoseconds
+    private var early = Nanoseconds.zero
     private var buffer: ReorderBuffer
     private var queue: TransportQueue
     private var timeline = SourceTimeline(bitCount: 32, ticksPerUnit: 300)
     private var clock: SourceClock
     private var schedule: PlayoutSchedule
+    private var fixedDelay: FixedDelay?
     private var olderTimeline: SourceTimeline?
     private var pace = PacketPace()
     private var epoch: UInt32?
@@ -78,11 +88,28 @@ public struct JitterStage: Stage, ~Copyable {
     public init(arguments: StageArguments) throws(StageError) {
         self.init(
             latency: arguments.latency("latency") ?? .milliseconds(200),
-            batch: arguments.duration("batch") ?? .zero, capacity: ReorderBuffer.capacity(arguments))
+            batch: arguments.duration("batch") ?? .zero, capacity: JitterStage.heldCount(arguments: arguments)
+        )
+        early = arguments.duration("early") ?? .zero
+        guard let delay = arguments.duration("delay") else { return }
+        guard delay <= FixedDelay.limit else {
+            throw .usage("the delay must be \(FixedDelay.limit.count / 1_000_000_000)s at most")
+        }
+        fixedDelay = FixedDelay(delay)
+    }
+
+    /// With a delay, makes the receiver ask for the source's clock.
+    public mutating func start(context: inout StageContext) throws(StageError) {
+        if fixedDelay != nil { context.shared.sourceClockDemand = .distantFuture }
     }
 
     /// As many as the buffer takes.
-    public static func heldCount(arguments: StageArguments) -> Int { ReorderBuffer.capacity(arguments) }
+    public static func heldCount(arguments: StageArguments) -> Int {
+        guard !arguments.has("capacity"), let delay = arguments.duration("delay") else {
+            return ReorderBuffer.capacity(arguments)
+        }
+        return max(ReorderBuffer.capacity(arguments), ReorderBuffer.capacity(for: delay))
+    }
 
     /// Takes in what came and gives what is due.
     public mutating func process(
@@ -96,6 +123,7 @@ public struct JitterStage: Stage, ~Copyable {
             if !input[0].info.flags.contains(.hasSequence) {
                 if queue.isFull || !buffer.isEmpty { break }
                 guard let packet = input.popFirst() else { break }
+                if fixedDelay != nil { reviewDelay(packet.info, media: nil, context: &context) }
                 queue.append(packet, clock: &clock)
             } else {
                 if !queue.isEmpty || !admit(&input, context: &context) { break }
@@ -136,6 +164,9 @@ public struct JitterStage: Stage, ~Copyable {
         let media = frontMedia ?? place(input[0].info)
         let reported = Nanoseconds.milliseconds(Int64(input[0].info.latencyMilliseconds))
         if reported != latency, reported > .zero { change(to: reported) }
+        if fixedDelay != nil, frontMedia == nil {
+            reviewDelay(input[0].info, media: media, context: &context)
+        }
         let admission = buffer.admit(&input, mark: media.ticks, counters: &context.counters)
         switch admission {
         case .blocked, .full:
@@ -148,6 +179,15 @@ public struct JitterStage: Stage, ~Copyable {
             frontMedia = nil
             return true
         }
+    }
+
+    @inline(never)
+    private mutating func reviewDelay(_ info: PacketInfo, media: MediaTime?, context: inout StageContext) {
+        guard var delay = fixedDelay else { return }
+        if delay.review(info, media: media, clock: clock, latency: latency, context: &context) {
+            planned = nil
+        }
+        fixedDelay = delay
     }
 
     /// The packets say how long to wait.
@@ -233,6 +273,7 @@ public struct JitterStage: Stage, ~Copyable {
             guard let head = buffer.head else { return }
             let plan = plan(at: head.position)
             var due = max(plan.due, clock.undecidedUntil ?? .zero)
+            if head.isReady { due = due - early }
             // Nothing is given up early.
             let bar = head.isReady ? limit : context.now
             if !head.isReady && due <= bar {
@@ -255,9 +296,17 @@ public struct JitterStage: Stage, ~Copyable {
         if let planned, planned.position == position, planned.changeCount == clock.changeCount {
             return planned.plan
         }
-        let plan = schedule.plan(MediaTime(ticks: buffer.mark(at: position)), clock: clock)
+        let plan = plan(of: MediaTime(ticks: buffer.mark(at: position)))
         planned = (position, clock.changeCount, plan)
         return plan
+    }
+
+    @inline(__always)
+    private func plan(of media: MediaTime) -> PlayoutSchedule.Plan {
+        guard let due = fixedDelay?.due(media, clock: clock, latency: latency) else {
+            return schedule.plan(media, clock: clock)
+        }
+        return schedule.plan(media, sharedTarget: due)
     }
 
     /// When the gap before the packet at `position` is given up though that packet is overdue: packets behind
@@ -302,7 +351,7 @@ public struct JitterStage: Stage, ~Copyable {
                 queue.guess(clock: &clock)
                 front = queue.front ?? front
             }
-            let plan = front.media.map { schedule.plan($0, clock: clock) }
+            let plan = front.media.map { self.plan(of: $0) }
             let due = plan.map { max($0.due, clock.undecidedUntil ?? .zero) }
             if (due ?? limit) > horizon && !queue.isFull && !context.isStopping {
                 deadline = earliest(deadline, due ?? limit)
@@ -330,9 +379,12 @@ public struct JitterStage: Stage, ~Copyable {
         schedule.settle(plan)
         planned = nil
         let isLate = arrival > plan.due
-        if (isLate || schedule.laterStepCount > stepCount) && !isDry { context.counters.add(.underruns) }
+        // A fixed delay steps with the source's clock, also while the buffer is full.
+        let hasStopped = schedule.laterStepCount > stepCount && fixedDelay == nil
+        if (isLate || hasStopped) && !isDry { context.counters.add(.underruns) }
         isDry = isLate
-        noteDelay(arrival, context.now)
+        if early > .zero { context.shared.releaseDue = plan.due }
+        noteDelay(arrival, early > .zero ? max(plan.due, context.now) : context.now)
         if packet.isUnique {
             packet.info.mediaTime = plan.media
             packet.info.flags.insert(.hasMediaTime)

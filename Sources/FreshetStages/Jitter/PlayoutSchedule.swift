@@ -78,6 +78,20 @@ public struct PlayoutSchedule: Sendable {
         return Plan(media: media, due: due, duration: duration, step: 0)
     }
 
+    /// The same for a `target` that other receivers have too. The schedule follows it eight times as fast, by up to half a
+    /// percent, and steps to stay within 5 ms. The drift of the arrivals is left out, since it may be that of the path.
+    func plan(_ media: MediaTime, sharedTarget target: Instant) -> Plan {
+        guard hasLast else { return Plan(media: media, due: target, duration: 1, step: 0) }
+        let duration = (media.ticks &- lastMedia.ticks) &* 1000 / 27
+        let plain = lastDue.nanoseconds &+ duration
+        let error = target.nanoseconds &- plain
+        if error.magnitude > 5_000_000 {
+            return Plan(media: media, due: target, duration: duration, step: error)
+        }
+        let slew = PlayoutSchedule.slew(error, over: duration &* 8, 8 * PlayoutSchedule.hasteDivisor)
+        return Plan(media: media, due: Instant(nanoseconds: plain &+ slew), duration: duration, step: 0)
+    }
+
     /// How much of `error` is put right over `duration`.
     @inline(__always)
     private static func slew(_ error: Int64, over duration: Int64, _ divisor: Int64) -> Int64 {
