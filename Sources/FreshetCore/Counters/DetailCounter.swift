@@ -37,6 +37,8 @@ package enum DetailCounter: Int, CaseIterable, Sendable {
     case peakBitRate, highestBitRate
     /// Gauge: how long a receiver waits for a missing packet, unless it finds that out by itself.
     case repairMilliseconds
+    /// Gauge: by how much the player is ahead of the screen's clock; 0 if the player does not tell.
+    case screenErrorNanoseconds
 
     /// True for a value that is set rather than added to.
     package var isGauge: Bool { rawValue >= DetailCounter.feedPath.rawValue }

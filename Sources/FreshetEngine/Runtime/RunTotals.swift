@@ -99,6 +99,9 @@ package struct RunTotals: Sendable {
         writer.member("roundTripMs", thousandths: counters[.roundTripNanoseconds] / 1000)
         writer.member("jitterMs", thousandths: counters[.jitterNanoseconds] / 1000)
         writer.member("driftPpm", thousandths: counters[.clockDriftPartsPerBillion])
+        if counters[.screenErrorNanoseconds] != 0 {
+            writer.member("screenErrorMs", thousandths: counters[.screenErrorNanoseconds] / 1000)
+        }
         // Only members of a tree have these.
         if let path = FeedPath(rawValue: counters[.feedPath]) {
             writer.member("fed", path.name)

@@ -79,7 +79,7 @@ package final class BroadcastRing: @unchecked Sendable {
     }
 
     /// How long new readers wait for a keyframe that they may have. Some streams have none that can be found.
-    static let keyframeTimeout = Nanoseconds.seconds(12)
+    package static let keyframeTimeout = Nanoseconds.seconds(12)
 
     private let condition = Condition()
     private var store: BlockStore
@@ -228,7 +228,7 @@ package final class BroadcastRing: @unchecked Sendable {
     func seal() { condition.withLock { isSealed = true } }
 
     /// Admits new readers to what is appended from now on.
-    func unseal(waitingForKeyframeUntil deadline: Instant) {
+    package func unseal(waitingForKeyframeUntil deadline: Instant) {
         condition.withLock {
             while !marks.isEmpty { _ = marks.popFirst() }
             isSealed = false

@@ -83,7 +83,6 @@ enum InputSummary {
         }
 
         private mutating func note(_ map: borrowing TableSection) {
-            let headers: [UInt8: SequenceHeader] = [0x01: .mpeg2, 0x02: .mpeg2, 0x1B: .h264, 0x24: .hevc]
             var listed = map.streams
             while let stream = listed.next() {
                 var name = streamTypes[stream.streamType]
@@ -91,7 +90,9 @@ enum InputSummary {
                     Descriptors.forEach(known.tag, in: stream.descriptors) { _ in name = known.name }
                 }
                 streams.append((stream.pid, name ?? "another stream"))
-                if video == nil, let header = headers[stream.streamType] { video = (stream.pid, header) }
+                if video == nil, let header = SequenceHeader(streamType: stream.streamType) {
+                    video = (stream.pid, header)
+                }
             }
         }
     }

@@ -40,7 +40,7 @@ package final class TCPConnection: Sendable {
     var queuedByteCount: Int { Int(max(0, clinux_tcp_queued_byte_count(number))) }
 
     /// True when bytes wait to be read.
-    var hasInput: Bool { clinux_tcp_has_input(number) != 0 }
+    var hasInput: Bool { clinux_unread_byte_count(number) > 0 }
 
     /// The time since data was last sent. For a new connection, that is how long it has waited in the listen backlog.
     var timeSinceSend: Nanoseconds { .milliseconds(Int64(clinux_tcp_milliseconds_since_send(number))) }

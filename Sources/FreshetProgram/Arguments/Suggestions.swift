@@ -100,6 +100,8 @@ struct Suggestions {
         var hint = "usage: \(syntax.usages[0])"
         if word.first == "-", word.count > 1 {
             hint = self.hint(forOption: String(word.dropFirst()))
+        } else if syntax["player"] != nil, ["mpv", "vlc", "ffplay"].contains(word) {
+            hint = "did you mean --player \(word)?"
         } else if syntax["out"] != nil, !syntax.takesAssignments {
             hint = "did you mean --out \(word)?"
         } else if syntax["to"] != nil, Suggestions.isDestination(word) {

@@ -98,8 +98,8 @@ enum CounterMetrics {
     private static let families: [Family] = {
         var counters: [(key: String, isGauge: Bool, read: @Sendable (Counters) -> Int)] = []
         for counter in RunTotals.listed { counters.append(("\(counter)", false, { $0[counter] })) }
-        for counter in DetailCounter.allCases where ![.highestBitRate, .repairMilliseconds].contains(counter)
-        {
+        let unlisted: [DetailCounter] = [.highestBitRate, .repairMilliseconds, .screenErrorNanoseconds]
+        for counter in DetailCounter.allCases where !unlisted.contains(counter) {
             // Prometheus counts in bytes.
             let divisor = counter == .peakBitRate ? 8 : 1
             counters.append(("\(counter)", counter.isGauge, { $0[counter] / divisor }))

@@ -130,11 +130,8 @@ final class HookRunner {
         var values = hook.values
         (values["EVENT"], values["CHANNEL"]) = (hook.event, hook.channel)
         var variables = values.map { "FRESHET_\($0)=\($1)" }
-        var entry = environ
-        while let text = entry.pointee.map({ String(cString: $0) }) {
-            let isOwn = (["API_TOKEN"] + values.keys).contains { text.hasPrefix("FRESHET_\($0)=") }
-            if !isOwn { variables.append(text) }
-            entry += 1
+        variables += ChildProcess.ownEnvironment.filter { text in
+            !(["API_TOKEN"] + values.keys).contains { text.hasPrefix("FRESHET_\($0)=") }
         }
         do throws(StageError) {
             let identifier = try ChildProcess.spawn(["/bin/sh", "-c", hook.command], environment: variables)

@@ -8,6 +8,16 @@ package enum SequenceHeader: Sendable {
     /// As much as the payload of a TS packet.
     private typealias Payload = InlineArray<184, UInt8>
 
+    /// The header of the video that has `streamType` in a PMT; `nil` for another codec.
+    package init?(streamType: UInt8) {
+        switch streamType {
+        case 0x01, 0x02: self = .mpeg2
+        case 0x1B: self = .h264
+        case 0x24: self = .hevc
+        default: return nil
+        }
+    }
+
     /// The size that the elementary stream's `bytes` give; `nil` if they have no such header, or only its start.
     package func pictureSize(in bytes: RawSpan) -> PictureSize? {
         var offset = 0

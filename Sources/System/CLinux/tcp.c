@@ -68,9 +68,9 @@ int clinux_tcp_queued_byte_count(int descriptor) {
     return ioctl(descriptor, TIOCOUTQ, &count) < 0 ? -errno : count;
 }
 
-int clinux_tcp_has_input(int descriptor) {
+int clinux_unread_byte_count(int descriptor) {
     int count = 0;
-    return ioctl(descriptor, FIONREAD, &count) == 0 && count > 0;
+    return ioctl(descriptor, FIONREAD, &count) < 0 ? -errno : count;
 }
 
 uint32_t clinux_tcp_milliseconds_since_send(int descriptor) {

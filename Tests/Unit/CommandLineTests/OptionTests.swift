@@ -39,6 +39,11 @@ struct OptionTests {
         ("send a.ts --name x --size 360p", "--size needs"),
         ("watch freshet://127.0.0.1:9/a --quality best", "auto, source or"),
         ("watch freshet://127.0.0.1:9/a --quality 360p --from -5s", "only the source's stream"),
+        ("watch URL --fullscreen", "--play"), ("watch URL --play --tile 2x2:5", "1 (top left) to 4"),
+        ("watch URL --player cat --tile 2x2:1", "need --player mpv, vlc or ffplay"),
+        ("watch a.ts --delay 1s", "--delay needs"), ("watch URL --delay 2min", "60s at most"),
+        ("watch freshet://127.0.0.1:9/a --delay 1s --from -5s", "--delay cannot be used with"),
+        ("watch URL --play mpv", "did you mean --player mpv?"),
         ("completions ksh", "bash, zsh, fish"), ("run --quiet a.json5", "the pipeline first"),
     ]
 

@@ -1,6 +1,5 @@
 internal import CLinux
 internal import FreshetCore
-internal import FreshetNet
 internal import Glibc
 
 /// A program that was started with pipes as its standard input and output; packets go in, packets come out.
@@ -26,8 +25,8 @@ final class ChildProgram {
     /// The first word of its command.
     let name: String
     private let isFramed: Bool
+    let poller: SharedPoller
     // Unchecked exclusivity: the program belongs to one stage on one thread.
-    private let poller: Poller
     private var pid: pid_t
     private var inputPipe: Int32 = -1
     private var outputPipe: Int32 = -1
@@ -45,21 +44,23 @@ final class ChildProgram {
     private var isEndRequested = false
     /// The user was notified that the program is waited for.
     private var isWaitReported = false
-    private var exitStatus: Int32?
+    private(set) var exitStatus: Int32?
     /// What the program's output inherits from its input: the source, and how that delivers.
     @exclusivity(unchecked) private var inherited = PacketInfo()
     /// The program has closed its output.
     private var hasClosedOutput = false
 
     /// Starts the first word of `command` with the others as arguments.
-    init(_ command: String, input: Bool, output: Bool, isFramed: Bool) throws(StageError) {
+    init(_ command: String, input: Bool, output: Bool, isFramed: Bool, poller: SharedPoller)
+        throws(StageError)
+    {
         let words = try CommandLineWords.split(command)
         name = words[0]
         self.isFramed = isFramed
         pendingInput = FixedRing(capacity: 1)
         // A program that reads no more is an end to look into, not a signal to die of.
         if input { signal(SIGPIPE, SIG_IGN) }
-        do { poller = try Poller() } catch { throw .failure(error.description) }
+        self.poller = poller
         let toChild = try input ? Pipe() : nil
         let fromChild = try output ? Pipe() : nil
         pid = try ChildProcess.spawn(words, input: toChild?.readEnd, output: fromChild?.writeEnd)
@@ -73,28 +74,14 @@ final class ChildProgram {
             outputPipe = fromChild.readEnd
             _ = clinux_set_nonblocking(outputPipe, 1)
         }
-        do {
-            if inputPipe >= 0 { try poller.add(inputPipe, tag: 0, reading: false, writing: true) }
-            if outputPipe >= 0 { try poller.add(outputPipe, tag: 1) }
-        } catch { throw .failure(error.description) }
+        if inputPipe >= 0 { try poller.add(inputPipe, isWritten: true) }
+        if outputPipe >= 0 { try poller.add(outputPipe) }
     }
 
     deinit {
         if inputPipe >= 0 { close(inputPipe) }
         if outputPipe >= 0 { close(outputPipe) }
-        if exitStatus == nil {
-            kill(-pid, SIGTERM)
-            var status: Int32 = 0
-            var waited = 0
-            while waitpid(pid, &status, WNOHANG) == 0 && waited < 200 {
-                usleep(5000)
-                waited += 1
-            }
-            if waited == 200 {
-                kill(-pid, SIGKILL)
-                waitpid(pid, &status, 0)
-            }
-        }
+        if exitStatus == nil { ChildProcess.terminate(pid) }
     }
 
     var pollDescriptor: Int32 { poller.number }
@@ -284,8 +271,7 @@ final class ChildProgram {
         if outputPipe >= 0 { breakStuckOutput(context.now) }
         if outputPipe >= 0 { return false }
         if isCutShort { return true }
-        if status & 0x7F != 0 { throw .failure("\(name) was killed by signal \(status & 0x7F)") }
-        if status >> 8 != 0 { throw .failure("\(name) exited with status \(status >> 8)") }
+        if let failure = ChildProcess.failure(of: name, status: status) { throw .failure(failure) }
         return true
     }
 

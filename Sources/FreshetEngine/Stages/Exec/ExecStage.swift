@@ -29,7 +29,8 @@ struct ExecCommand {
 
     /// Starts the program with pipes to its standard input, from its output, or both.
     mutating func start(input: Bool, output: Bool) throws(StageError) {
-        program = try ChildProgram(command, input: input, output: output, isFramed: isFramed)
+        let poller = if let program { program.poller } else { try SharedPoller() }
+        program = try ChildProgram(command, input: input, output: output, isFramed: isFramed, poller: poller)
     }
 
     /// Writes to the program as far as its pipe allows.
@@ -184,16 +185,27 @@ public struct ExecSourceStage: Stage, ~Copyable {
 /// Any program as a sink: packets go to its standard input.
 public struct ExecSinkStage: Stage, ~Copyable {
     private var child: ExecCommand
+    /// Set if a program that has crashed is started again.
+    private var restart: ProgramRestart?
+    /// Set until then.
+    private var restartTime: Instant?
 
     /// A sink that will run a command.
-    public init(arguments: StageArguments) throws(StageError) { child = try ExecCommand(arguments) }
+    public init(arguments: StageArguments) throws(StageError) {
+        child = try ExecCommand(arguments)
+        restart = arguments.flag("restart") ? ProgramRestart() : nil
+    }
 
     /// Name, parameters, ports and help.
     public static var descriptor: StageDescriptor {
         StageDescriptor(
             name: "exec-sink", summary: "writes to a program's standard input",
             takes: [.transportStream, .rtp, .bytes], gives: .none,
-            parameters: ExecCommand.parameters + [ExecPorts.takesParameter],
+            parameters: ExecCommand.parameters + [
+                ExecPorts.takesParameter,
+                StageParameter(
+                    "restart", .flag, default: "false", "start the program again when it has crashed"),
+            ],
             example: "demux input=media/clip.ts ! exec-sink command='ffprobe -i -'"
         )
         .declaring(.localOutput)
@@ -209,8 +221,25 @@ public struct ExecSinkStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        if let restartTime {
+            guard context.now >= restartTime else { return input.removeAll() }
+            self.restartTime = nil
+            try child.start(input: true, output: false)
+        }
         child.write(&input, context: &context)
-        try child.endWithProgram(&input, context: &context)
+        if context.counters[.bytesIn] > 0, child.program?.isInputBroken == false {
+            restart?.noteWork(at: context.now)
+        }
+        do {
+            try child.endWithProgram(&input, context: &context)
+        } catch {
+            guard let status = child.program?.exitStatus, !ChildProcess.wasAskedToEnd(status),
+                restart?.hasWorked == true, let delay = restart?.delay(random: &context.random)
+            else { throw error }
+            input.removeAll()
+            restartTime = context.now + delay
+            context.report(.notice("\(error.message); starting it again"))
+        }
     }
 
     /// Looks again whether the program has ended.
@@ -222,6 +251,7 @@ public struct ExecSinkStage: Stage, ~Copyable {
     public mutating func finish(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) -> Bool {
+        if restartTime != nil { return true }
         child.program?.closeInput(context.now)
         return try child.hasEnded(context: &context)
     }

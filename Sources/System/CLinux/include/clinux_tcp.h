@@ -15,8 +15,8 @@ int clinux_tcp_connect(const struct clinux_address *peer, const struct clinux_ad
 int clinux_tcp_error(int descriptor);
 // The bytes that are unsent or unacknowledged.
 int clinux_tcp_queued_byte_count(int descriptor);
-// 1 when bytes wait to be read, and otherwise 0.
-int clinux_tcp_has_input(int descriptor);
+// The bytes that wait to be read from a stream socket, or a negative errno.
+int clinux_unread_byte_count(int descriptor);
 // The time since data was last sent, or since the connection was established. It is 0 after an error.
 uint32_t clinux_tcp_milliseconds_since_send(int descriptor);
 // How many bytes were read, 0 at the end; how many were written. Neither raises SIGPIPE.
