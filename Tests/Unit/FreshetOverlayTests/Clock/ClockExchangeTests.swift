@@ -74,7 +74,8 @@ private final class Chain {
         hosts[0].responder.noteDeparture(info, now: hosts[0].context.now)
         for (index, host) in hosts.enumerated().dropFirst()
         where host.context.now < host.context.shared.sourceClockDemand {
-            guard let request = host.requester.request(ssrc: Chain.ssrc, token: 0, now: host.context.now) else { continue }
+            guard let request = host.requester.request(ssrc: Chain.ssrc, token: 0, now: host.context.now)
+            else { continue }
             requestCount += 1
             send(request, to: index - 1)
         }
@@ -132,7 +133,8 @@ private final class Chain {
         var requester = ClockRequester()
         let now = Instant(nanoseconds: 9_000_000_000)
         _ = requester.request(ssrc: 1, token: 0, now: now)
-        for (ssrc, stamp): (UInt32, UInt64) in [(2, 8_990_000_000), (1, 1), (1, 9_500_000_000), (1, 1 << 63)] {
+        for (ssrc, stamp): (UInt32, UInt64) in [(2, 8_990_000_000), (1, 1), (1, 9_500_000_000), (1, 1 << 63)]
+        {
             var answer = ClockMessage(ssrc: ssrc, token: 0, stamp: stamp)
             answer.timestamp = 5
             requester.take(answer, arrival: now)
