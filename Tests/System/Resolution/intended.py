@@ -4,12 +4,15 @@ import dataclasses
 import re
 
 TREE_OPTIONS = "name|listen|wait-viewers|token|require-token|island|stripes|parity"
-FORMER_PLAYER = "exec-sink command='ffplay -loglevel error -autoexit -i -'"
+PLAYER = r"""player( +)fullscreen=false( +(restart|source)=('[^']*'|"[^"]*"|\S+))*"""
+FORMER_PLAYER = r"exec-sink\1command='ffplay -loglevel error -autoexit -i -'"
 MOVED = "relay lists and checks the options that it shares with its tree later than before"
 # A pattern for the subject, one for an entry of its help that has come (+) or gone (-), and the reason.
 HELP = [
     (".*", r"\+ --dry-run ", "--dry-run is new"),
-    ("watch", r". (--(play|player|fullscreen|tile|delay) |DURATION |freshet .* --tile )", "screens are in step"),
+    (r"watch|.*(watch|play)\.json5", r". --(play|player|fullscreen|tile|delay) ", "screens are in step"),
+    ("watch", r". (DURATION |freshet .* --tile )", "screens are in step"),
+    ("pipelines/watch.json5", r"- --(latency|ts-packets) ", "the options for screens take lines of this short help"),
     (".*", r"\+ --(segment-align|overwrite) ", "a recording has --segment-align, and record has --overwrite"),
     ("pipelines/record.json5", r"- --format NAME ", "the short help of record's file has one option too many for a screen"),
     (".*", r". dscp=N ", "dscp= also marks NACKs, retransmissions and a tree's traffic"),
@@ -29,10 +32,14 @@ def in_help(subject, line):
 
 
 def in_case(case, old, new):
-    former = re.sub(r"player( +(restart|source)=('[^']*'|\"[^\"]*\"|\S+))*", FORMER_PLAYER, new.output)
-    former = re.sub(r"(exec-sink .*?) +restart=true", r"\1", former).replace(" early=200ms", "")
-    if former != new.output and case.subject == "watch":
+    former = re.sub(PLAYER, FORMER_PLAYER, new.output)
+    former = re.sub(r"(exec-sink .*?) +restart=true", r"\1", former)
+    former = re.sub(r" +early=200ms", "", former)
+    if former != new.output and re.search("watch|play", case.subject):
         new = dataclasses.replace(new, output=former)
+        if "ffplay" in former:
+            # The stage declares that it takes MPEG-TS, which a program cannot.
+            old = dataclasses.replace(old, errors=re.sub(r".* the program gets RTP packets .*\n", "", old.errors))
         return "--play has a stage of its own, and --stay restarts a player" if old == new else in_case(case, old, new)
     plain = re.sub(r" +(fill-tracks=false|program=\S+)", "", new.output)
     if plain != new.output:
