@@ -39,6 +39,7 @@ let package = Package(
         .target(name: "CTLS", dependencies: ["CLoader"], path: "Sources/System/CTLS"),
         .target(name: "CHTTP", dependencies: ["CLoader"], path: "Sources/System/CHTTP"),
         .target(name: "CHEIF", dependencies: ["CLoader"], path: "Sources/System/CHEIF"),
+        .target(name: "CSubtitles", dependencies: ["CLoader"], path: "Sources/System/CSubtitles"),
         .target(name: "CISAL", dependencies: ["CLoader"], path: "Sources/System/CISAL"),
         .target(name: "CCurl", dependencies: ["CLoader"], path: "Sources/System/CCurl"),
         .target(name: "CSodium", dependencies: ["CLoader"], path: "Sources/System/CSodium"),
@@ -86,7 +87,9 @@ let package = Package(
             swiftSettings: common),
         .target(
             name: "FreshetMedia",
-            dependencies: ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CHEIF", "CLinux"],
+            dependencies: [
+                "FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CHEIF", "CSubtitles", "CLinux",
+            ],
             swiftSettings: common),
 
         // The pure modules on virtual links in virtual time. A seed decides the whole run.

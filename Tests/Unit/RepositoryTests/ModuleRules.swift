@@ -18,7 +18,9 @@ enum ModuleRules {
         "FreshetNet": [
             "FreshetCore", "FreshetWire", "FreshetThreads", "CLinux", "FreshetHTTP", "CTLS", "CCurl",
         ],
-        "FreshetMedia": ["FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CHEIF", "CLinux"],
+        "FreshetMedia": [
+            "FreshetCore", "FreshetWire", "FreshetThreads", "CFFmpeg", "CHEIF", "CSubtitles", "CLinux",
+        ],
         "FreshetSimulator": [
             "FreshetCore", "FreshetWire", "FreshetCoding", "FreshetStages", "FreshetOverlay", "FreshetTrust",
             "FreshetCoordinator", "FreshetGossip",

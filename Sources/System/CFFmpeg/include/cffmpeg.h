@@ -41,6 +41,7 @@
     F(av_frame_alloc) \
     F(av_frame_free) \
     F(av_frame_get_buffer) \
+    F(av_frame_make_writable) \
     F(av_frame_ref) \
     F(av_frame_unref) \
     F(av_free) \
@@ -76,6 +77,8 @@
     F(av_parser_init) \
     F(av_parser_parse2) \
     F(avcodec_alloc_context3) \
+    F(avcodec_decode_subtitle2) \
+    F(avcodec_encode_subtitle) \
     F(avcodec_find_decoder) \
     F(avcodec_find_encoder_by_name) \
     F(avcodec_free_context) \
@@ -90,7 +93,8 @@
     F(avcodec_receive_frame) \
     F(avcodec_receive_packet) \
     F(avcodec_send_frame) \
-    F(avcodec_send_packet)
+    F(avcodec_send_packet) \
+    F(avsubtitle_free)
 
 #define CFFMPEG_AVFORMAT(F) \
     F(av_find_input_format) \
