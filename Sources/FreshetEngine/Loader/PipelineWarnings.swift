@@ -78,6 +78,7 @@ package struct PipelineWarnings {
 
     private func missingFiles(of stage: PlannedStage) -> [String] {
         var paths = [stage.text(ifAny: "ca-file")]
+        if stage.has(.opensMedia) { paths += [SubtitleChoice(stage.text(ifAny: "subtitles")).path ?? ""] }
         if stage.has(.playsBackup) {
             paths += stage.sources.filter { !$0.contains("://") }
         } else if stage.text(ifAny: "format").isEmpty {

@@ -16,6 +16,10 @@ enum MasterPlaylist {
     /// The playlist file, with `query` after each URI.
     static func text(_ variants: [(rendition: Rendition, variant: Variant)], query: String) -> String {
         var text = "#EXTM3U\n#EXT-X-VERSION:3\n"
+        for number in Set(variants.flatMap(\.variant.format.captionChannels)).sorted() {
+            text += "#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID=\"cc\",NAME=\"CC\(number)\",AUTOSELECT=YES,"
+            text += "INSTREAM-ID=\"CC\(number)\"\n"
+        }
         // A slate or a still picture may need less than a rendition, and a player reads this list only once.
         let scaledRate = variants.filter { $0.rendition != .source }.map(\.variant.peakRate).max() ?? 0
         for (rendition, var variant) in variants {
@@ -28,6 +32,7 @@ enum MasterPlaylist {
             let format = variant.format
             if format.height > 0 { attributes.append("RESOLUTION=\(format.width)x\(format.height)") }
             if let codecs = format.codecs { attributes.append("CODECS=\"\(codecs)\"") }
+            if !format.captionChannels.isEmpty { attributes.append("CLOSED-CAPTIONS=\"cc\"") }
             text += "#EXT-X-STREAM-INF:\(attributes.joined(separator: ","))\n"
             text += (rendition == .source ? "" : "\(rendition)/") + HLSOutput.playlistName
             text += query.isEmpty ? "\n" : "?\(query)\n"

@@ -30,6 +30,7 @@ final class ChunkMuxer: FrameWriter {
     private var earlyAudio: ArraySlice<(sample: Sample, time: Int64)> = []
     /// The chunks before the header; `nil` once that is given.
     private var waiting: [MediaChunk]?
+    private var captions = CaptionBox()
 
     /// A muxer into `output`. After any `transcoding`, audio that no browser takes is left out.
     init(transcoding: ChunkRemuxer.Transcoding, output: @escaping (ChunkRemuxer.Output) -> Void) {
@@ -44,6 +45,8 @@ final class ChunkMuxer: FrameWriter {
         }
         return true
     }
+
+    override func take(captions tracks: [CaptionTrack]) { captions.tracks = tracks }
 
     private func begin(_ format: MediaFormat) {
         let isSame = source == header.source && format.tracks.elementsEqual(tracks) { $0.isCoded(like: $1) }
@@ -118,6 +121,7 @@ final class ChunkMuxer: FrameWriter {
         var chunk = chunk
         chunk.sourceMicroseconds = chunk.microseconds + (zero ?? 0) - sourceShift
         chunk.audio = try audio?.take() ?? []
+        captions.add(to: &chunk)
         guard waiting != nil else { return output(.chunk(chunk)) }
         waiting?.append(chunk)
         if video?.initialization.isEmpty == true || audio?.initialization.isEmpty == true {

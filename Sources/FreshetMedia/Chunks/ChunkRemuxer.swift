@@ -32,7 +32,8 @@ package enum ChunkRemuxer {
         return {
             let muxer = ChunkMuxer(transcoding: transcoding, output: output)
             let writer = transcoding == .off ? muxer : Transcoder(options, for: .fragmentedMP4, into: muxer)
-            let source = ClosureWriter(finish: writer.finish) { event throws(StageError) in
+            let source = ClosureWriter(finish: writer.finish, captions: writer.take(captions:)) {
+                event throws(StageError) in
                 if case .notice(let text) = event { return output(.notice(text)) }
                 if case .format(let format) = event { muxer.source = format.tracks.map(CodecLabel.init) }
                 if case .frame(let sample) = event, sample.mayBeCutShort {

@@ -13,8 +13,10 @@ final class Decoder {
         ffmpeg.calls.avcodec_find_decoder(codec) != nil
     }
 
-    /// A decoder for `track`, on `threadCount` threads; 0 is one for each core.
-    init(_ ffmpeg: FFmpeg, _ track: MediaTrack, threadCount: Int32) throws(StageError) {
+    /// A decoder for `track`, on `threadCount` threads; 0 is one for each core. It gets FFmpeg's options `settings`.
+    init(_ ffmpeg: FFmpeg, _ track: MediaTrack, threadCount: Int32, settings: NamedValues = [])
+        throws(StageError)
+    {
         self.ffmpeg = ffmpeg
         frame = try DecodedFrame(ffmpeg)
         guard let codec = ffmpeg.calls.avcodec_find_decoder(track.codec),
@@ -25,7 +27,8 @@ final class Decoder {
         var code = ffmpeg.calls.avcodec_parameters_to_context(context, track.parameters)
         context.pointee.pkt_timebase = track.timeBase
         context.pointee.thread_count = threadCount
-        if code >= 0 { code = ffmpeg.calls.avcodec_open2(context, codec, nil) }
+        var settings = OptionDictionary(ffmpeg, settings)
+        if code >= 0 { code = ffmpeg.calls.avcodec_open2(context, codec, &settings.pointer) }
         if code < 0 { throw .failure("cannot decode \(track.name): \(ffmpeg.explain(code))") }
     }
 

@@ -11,6 +11,8 @@ package struct HLSSegment: Sendable {
         package var width = 0, height = 0
         /// The codec strings of RFC 6381; `nil` if a track has none.
         package var codecs: String?
+        /// The channels of CEA-608 that its video has had so far, from 1.
+        package var captionChannels: Set<Int> = []
     }
 
     /// Its tracks.

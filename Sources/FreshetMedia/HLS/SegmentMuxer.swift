@@ -25,6 +25,8 @@ final class SegmentMuxer {
     private var tracks: [MediaTrack] = []
     /// The PAT and the PMT of the last segment.
     private var tables: [UInt8] = []
+    private var captions = CaptionChannels()
+    private var captionChannels: Set<Int> = []
 
     init(_ ffmpeg: FFmpeg) { self.ffmpeg = ffmpeg }
 
@@ -52,6 +54,7 @@ final class SegmentMuxer {
         collector.bytes.reserveCapacity(sizes.reduce(0, +))
         let frames = cut.frames.map { TrackFrame(sample: $0, stream: $0.track, track: tracks[$0.track]) }
         for frame in interleaved(frames) {
+            noteCaptions(in: frame)
             let copy = try frame.sample.copy(ffmpeg)
             ffmpeg.move(copy.packet, in: frame.track.timeBase, by: cut.shift, .microseconds)
             try muxer?.write(copy)
@@ -71,8 +74,18 @@ final class SegmentMuxer {
         let codecs = tracks.compactMap { $0.codec == AV_CODEC_ID_MP3 ? "mp4a.40.34" : CodecLabel($0).codec }
         segment.format = HLSSegment.Format(
             width: Int(video?.width ?? 0), height: Int(video?.height ?? 0),
-            codecs: codecs.count == tracks.count ? codecs.joined(separator: ",") : nil)
+            codecs: codecs.count == tracks.count ? codecs.joined(separator: ",") : nil,
+            captionChannels: captionChannels)
         return segment
+    }
+
+    /// A player reads the master playlist once, perhaps while nobody speaks. So padding counts for CC1.
+    private func noteCaptions(in frame: TrackFrame) {
+        for pair in EmbeddedCaptions.pairs(in: frame.sample.bytes, codec: frame.track.codec) {
+            if let channel = captions.sort(pair)?.channel ?? (pair.field == 0 ? 0 : nil) {
+                captionChannels.insert(channel + 1)
+            }
+        }
     }
 
     private func interleaved(_ frames: [TrackFrame]) -> [TrackFrame] {

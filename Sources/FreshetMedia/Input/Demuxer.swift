@@ -91,6 +91,7 @@ final class Demuxer: FrameReader {
     override var isEndless: Bool { container.context.pointee.duration <= 0 }
     override var statedMicroseconds: Int64? { container.statedMicroseconds }
     override var formatName: String { container.formatName }
+    override var subtitleCount: Int { container.subtitleCount }
 
     /// A ``LiveClock`` must see the frames of a network source as they arrive, unless they come in fragments.
     override func setDelivery(_ delivery: Delivery) {
@@ -98,6 +99,11 @@ final class Demuxer: FrameReader {
         guard !delivery.isFromNetwork || hasFragments else { return }
         interleaver = InputInterleaver(
             streamCount: streams.count, mayJump: container.mayJump, hasFragments: hasFragments)
+        if options.needsSubtitlesEarly, delivery == .stored,
+            format.tracks.contains(where: \.isConvertedSubtitle)
+        {
+            interleaver?.advanceSubtitles(after: format.medium.startMicroseconds)
+        }
         for (index, stream) in streams.enumerated() where stream?.follower.track.movesClock == true {
             interleaver?.setAwaited(true, stream: index)
         }

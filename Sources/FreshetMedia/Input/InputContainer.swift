@@ -29,6 +29,8 @@ final class InputContainer {
         var isLocal = false
         /// False to read the header only.
         var isProbed = true
+        /// True when subtitles are converted, which needs each of them before its pictures.
+        var needsSubtitlesEarly = false
 
         /// The defaults for `url`, which messages call `name`.
         init(url: String, name: String? = nil) {
@@ -37,6 +39,8 @@ final class InputContainer {
         }
     }
 
+    /// A subtitle that is shown at the start may have begun so many microseconds before.
+    static let subtitleLookBack: Int64 = 10_000_000
     /// What libavformat logs, and tells in no other way, of a Matroska file that is cut short.
     private static let earlyEnd = "ended prematurely"
 
@@ -109,6 +113,8 @@ final class InputContainer {
         context.pointee.iformat.pointee.flags & AVFMT_NOTIMESTAMPS != 0
             || ["avi", "asf"].contains(formatName)
     }
+    /// How many streams of subtitles it has.
+    var subtitleCount: Int { StreamSelection.subtitleCount(of: context) }
     /// When the first frame is shown, in microseconds of the medium's clock.
     var startMicroseconds: Int64 {
         ffmpeg.isClockTime(context.pointee.start_time, in: .microseconds) ? context.pointee.start_time : 0
@@ -171,7 +177,8 @@ final class InputContainer {
             throw .failure("\(options.name) is encrypted; decrypt it first")
         }
         guard (1..<max(1, statedMicroseconds ?? .max)).contains(options.startMicroseconds) else { return }
-        let target = startMicroseconds + options.startMicroseconds
+        let lookBack = options.needsSubtitlesEarly && subtitleCount > 0 ? InputContainer.subtitleLookBack : 0
+        let target = startMicroseconds + max(0, options.startMicroseconds - lookBack)
         // A file in which FFmpeg cannot seek is read up to the start.
         if ffmpeg.calls.av_seek_frame(context, -1, target, AVSEEK_FLAG_BACKWARD) < 0, !options.isLocal {
             throw .failure("cannot start \(options.name) later: it is not seekable")

@@ -15,6 +15,10 @@ final class InputOpener {
     /// The last whole version of each playlist.
     private var lists = PassMemory<String, OpenedInput>()
     private var reported = PassMemory<String, Void>()
+    private var subtitleFinder = SubtitleFinder()
+
+    private static let subtitlesNeedOneFilm = StageError.usage(
+        "a file of subtitles needs one film as input; with a list or a folder, put film.srt beside each film")
 
     /// Checks `options`; opens nothing.
     init(_ options: MediaInput.Options) throws(StageError) {
@@ -24,7 +28,11 @@ final class InputOpener {
         if let rounds = options.rounds, rounds < 1 {
             throw .usage("an input is played at least once, not \(rounds) times")
         }
-        if options.publishPoint?.location == options.location { return }
+        let isPublished = options.publishPoint?.location == options.location
+        if options.subtitles.path != nil, isPublished || locations.count > 1 {
+            throw InputOpener.subtitlesNeedOneFilm
+        }
+        if isPublished { return }
         for location in locations { try MediaOpener(options, location: location, as: .frames).checkRule() }
         try options.trust.checkFile()
         for location in locations {
@@ -75,6 +83,7 @@ final class InputOpener {
         isRepeating = true
         lists.beginPass()
         reported.beginPass()
+        subtitleFinder.beginPass()
         early = [:]
     }
 
@@ -95,8 +104,7 @@ final class InputOpener {
         let kept = "the playlist stays as it was"
         let opened: OpenedInput
         do {
-            opened = try MediaOpener.open(
-                member, options, as: form, start: start, openNextSegment: openNextSegment)
+            opened = try openWithSubtitles(member, as: form, start: start, openNextSegment: openNextSegment)
         } catch {
             guard let former, error.kind == .failure else { throw error }
             report("\(error.message); \(kept)")
@@ -114,7 +122,41 @@ final class InputOpener {
         return opened
     }
 
-    private var form: MediaOpener.Form { options.isDemuxed ? .frames : .any }
+    private func openWithSubtitles(
+        _ member: Playlist.Member, as form: MediaOpener.Form, start: Int64,
+        openNextSegment: SegmentChain.Opener?
+    ) throws(StageError) -> OpenedInput {
+        var options = options
+        switch options.subtitles {
+        case .off: break
+        case .auto: options.subtitleFiles = subtitleFinder.files(beside: member.location)
+        case .file(let path): options.subtitleFiles = [SubtitleFile(named: path)]
+        }
+        // A segment that continues another is not opened as a film, and would lose its subtitles.
+        if form == .packets, !options.subtitleFiles.isEmpty {
+            throw .failure("\(member.location) has subtitles")
+        }
+        var opened = try MediaOpener.open(
+            member, options, as: form, start: start, openNextSegment: openNextSegment)
+        guard let first = options.subtitleFiles.first else { return opened }
+        switch opened.source {
+        case .frames(let reader):
+            let files = try options.selection.selectedFiles(after: reader.subtitleCount, FFmpeg.load())
+            opened.source = .frames(
+                try SubtitleFileReader(
+                    reader, files: files, startMicroseconds: start, rule: options.fileRule,
+                    isStrict: !isRepeating))
+        case .stream:
+            report(
+                "\(member.location) passes bit for bit, without \(first.path); give that as --subtitles to send it"
+            )
+        case .list, .picture: if first.isNamed { throw InputOpener.subtitlesNeedOneFilm }
+        case .pastEnd: break
+        }
+        return opened
+    }
+
+    private var form: MediaOpener.Form { options.isDemuxed || options.subtitles.path != nil ? .frames : .any }
 
     /// A playlist of one entry is played like that entry, which may be a live source or a multiplex. With `mayWait`, a
     /// playlist that leads to nothing yet is no failure.

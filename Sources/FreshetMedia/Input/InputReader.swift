@@ -61,7 +61,14 @@ final class InputReader {
         }
         reader = clock ?? reader
         limit = microseconds.map { FrameLimit(reader, microseconds: $0) }
-        frames = limit ?? reader
+        reader = limit ?? reader
+        if options.subtitles != .off {
+            reader = SubtitleConverter(reader, name: options.name, takesOnlyFiles: options.subtitles != .auto)
+            {
+                [playlist] in playlist?.nextTracks() ?? []
+            }
+        }
+        frames = reader
         packer = FramePacker(try FFmpeg.load())
     }
 

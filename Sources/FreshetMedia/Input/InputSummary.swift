@@ -19,8 +19,10 @@ enum InputSummary {
 
     /// Such as "h264 1280x720, aac 48000 Hz stereo, 0:01:30 long".
     static func text(of tracks: [MediaTrack], length: Nanoseconds?) -> String {
-        let codings = tracks.filter { !$0.isAttachedPicture }.map {
-            $0.isKnown ? $0.coding : $0.ffmpeg.codecName($0.codec)
+        let codings = tracks.filter { !$0.isAttachedPicture }.map { track in
+            let language = track.isPlayed ? nil : track.identity.language
+            return (track.isKnown ? track.coding : track.ffmpeg.codecName(track.codec))
+                + (language.map { " (\($0))" } ?? "")
         }
         return text(codings, length: length)
     }

@@ -49,6 +49,10 @@ public struct MediaInput: ~Copyable {
         package var isBackup = false
         /// False to give the entries of a playlist no added tracks but silence.
         package var fillsTracks = true
+        /// Which subtitles become DVB subtitles.
+        package var subtitles = SubtitleChoice.off
+        /// The subtitle files of the one film that is being opened.
+        var subtitleFiles: [SubtitleFile] = []
         /// A notice about what a folder leaves out names so many files.
         var namedFileLimit = 10
         /// Is told which entry is read.
@@ -62,6 +66,13 @@ public struct MediaInput: ~Copyable {
         package var trust: TLSTrust {
             get { TLSTrust(caFile: caFile, verifies: verifiesTLS) }
             set { (caFile, verifiesTLS) = (newValue.caFile, newValue.verifies) }
+        }
+
+        /// ``streams`` of the film and its ``subtitleFiles``.
+        var selection: StreamSelection {
+            var selection = StreamSelection(streams)
+            selection.files = subtitleFiles
+            return selection
         }
 
         /// Options for what is at `location`; everything else as it is by default.

@@ -320,7 +320,8 @@ struct MediaOpener {
         demuxing.settings = settings
         demuxing.connection = connection
         demuxing.fileRule = options.fileRule
-        demuxing.selection = StreamSelection(options.streams)
+        demuxing.selection = options.selection
+        demuxing.needsSubtitlesEarly = options.subtitles == .auto
         // Bytes have a timeout of their own.
         demuxing.timeout = isLocal || hasBytes ? .zero : serverTimeout
         demuxing.isLocal = isLocal

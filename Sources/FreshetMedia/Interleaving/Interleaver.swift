@@ -30,6 +30,8 @@ struct Interleaver<Payload> {
 
     /// True when the last ``pop(timesOut:)`` found a track's timeout to be over.
     private(set) var isOverdue = false
+    /// Every frame waits until video or audio is so far ahead, for tracks that cannot be awaited.
+    var leastLead: Int64?
     private var tracks: [Track] = []
     /// The latest time of video and audio.
     private var newest: Int64?
@@ -65,6 +67,9 @@ struct Interleaver<Payload> {
     mutating func pop(timesOut: Bool = true) -> Payload? {
         isOverdue = false
         guard let time = earliest?.time else { return nil }
+        if let leastLead, (newest ?? time) - time < leastLead, byteCount <= InterleaveLimits.byteCount {
+            return nil
+        }
         var timeout: Int64?
         for track in tracks where track.isAwaited(at: time) {
             guard let own = track.timeout else { continue }

@@ -45,7 +45,8 @@ package final class FLVRemuxer {
         let transcoder = Transcoder(
             transcodes ? .auto : .off, for: .flv, into: InterleavingWriter(into: writer))
         // Some servers take only the tracks that a stream begins with.
-        return try LiveFrameReader(into: transcoder, startTimeoutMicroseconds: 5_000_000)
+        return try LiveFrameReader(
+            into: transcoder, readsCaptions: false, startTimeoutMicroseconds: 5_000_000)
     }
 
     private init(_ ffmpeg: FFmpeg, into output: ForwardedBytes, report: @escaping (Report) -> Void) {

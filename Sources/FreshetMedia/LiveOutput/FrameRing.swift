@@ -14,6 +14,7 @@ package final class FrameRing: @unchecked Sendable {
         case frame(Sample, MediaFormat)
         /// A picture that is probably whole. The next picture says whether it was (``Sample/confirmsGuess``).
         case guess(Sample, MediaFormat)
+        case captions([CaptionTrack])
         /// The PCR, in microseconds.
         case clock(Int64)
         /// The stream has stalled.
@@ -213,6 +214,10 @@ package final class FrameRing: @unchecked Sendable {
             guard format.tracks.first === guess.track else { return }
             guess.sample.track = 0
             ring.append(Entry(item: .guess(guess.sample, format), played: played))
+        }
+
+        override func take(captions: [CaptionTrack]) {
+            ring.append(Entry(item: .captions(captions), played: played))
         }
 
         override func advance(to microseconds: Int64) {

@@ -40,6 +40,7 @@ final class KeyframeGate: FrameWriter {
         }
     }
 
+    override func take(captions: [CaptionTrack]) { output.take(captions: captions) }
     override func advance(to microseconds: Int64) throws(StageError) { try output.advance(to: microseconds) }
     override func flush() throws(StageError) { try output.flush() }
     override func finish() throws(StageError) { try output.finish() }

@@ -8,15 +8,18 @@ package final class LiveFrameReader {
     private let reader: TransportStreamReader
     private let output: FrameWriter
     private var tracks = MainTracks()
+    private var captions: CaptionReader?
     private var lastClock: Int64?
 
-    /// A reader into `output`.
-    init(into output: FrameWriter, startTimeoutMicroseconds: Int64 = LiveFrameReader.startTimeoutMicroseconds)
-        throws(StageError)
-    {
+    /// A reader into `output`. If it `readsCaptions`, it passes their text on too.
+    init(
+        into output: FrameWriter, readsCaptions: Bool = true,
+        startTimeoutMicroseconds: Int64 = LiveFrameReader.startTimeoutMicroseconds
+    ) throws(StageError) {
         self.output = output
+        captions = readsCaptions ? CaptionReader() : nil
         reader = TransportStreamReader(
-            try FFmpeg.load(), name: "the stream", for: .live,
+            try FFmpeg.load(), name: "the stream", for: .live(hasSubtitles: readsCaptions),
             startTimeoutMicroseconds: startTimeoutMicroseconds)
     }
 
@@ -54,9 +57,13 @@ package final class LiveFrameReader {
     private func passEvents() throws(StageError) {
         for event in reader.popEvents() {
             if case .format = event { tracks.listing = (reader.pids, reader.hasOthers) }
+            // The main tracks get other numbers, and the outputs other times.
+            let text = try captions?.take(event)
+            while let notice = captions?.notices.popLast() { try tracks.append(.notice(notice)) }
             try tracks.append(event)
+            defer { tracks.events.removeAll(keepingCapacity: true) }
+            for event in tracks.events { _ = try output.take(event) }
+            if let text { output.take(captions: text) }
         }
-        defer { tracks.events.removeAll(keepingCapacity: true) }
-        for event in tracks.events { _ = try output.take(event) }
     }
 }

@@ -49,6 +49,7 @@ package final class LiveOutput {
         switch ring.next(cursor, waiting: timeout) {
         case nil: return .idle
         case .clock(let microseconds): try writer.advance(to: microseconds)
+        case .captions(let tracks): writer.take(captions: tracks)
         case .stall: try writer.flush()
         case .guess(let sample, let format):
             guard remake != nil, guessed == nil else { break }

@@ -51,7 +51,10 @@ struct EntryHead {
                 start.videoTick = track.ticks(1)
             }
         }
-        start.isAlike = format.tracks.elementsEqual(former) { $0.isCoded(like: $1) }
+        let isTimed = { (track: MediaTrack) in track.kind != AVMEDIA_TYPE_SUBTITLE }
+        start.isAlike = format.tracks.filter(isTimed).elementsEqual(former.filter(isTimed)) {
+            $0.isCoded(like: $1)
+        }
         return start
     }
 

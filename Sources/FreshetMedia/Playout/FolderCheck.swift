@@ -10,6 +10,7 @@ package enum FolderCheck {
     package static func run(_ path: String, show: (String) -> Void) throws(StageError) -> Int {
         var options = MediaInput.Options(location: path)
         options.namedFileLimit = .max
+        options.subtitles = .auto
         let opener = try InputOpener(options)
         let walk = PlaylistWalk([.init(location: path)], name: path, start: 0, opener: opener)
         var count = 0

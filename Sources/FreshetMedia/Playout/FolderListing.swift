@@ -11,20 +11,11 @@ struct FolderListing {
     private var leftOut: [FolderRules.Reason: [String]] = [:]
 
     init(path: String) throws(StageError) {
-        guard let folder = opendir(path) else {
-            throw .failure("cannot open \(path): \(FileBytes.errorText())")
-        }
-        defer { closedir(folder) }
-        var names: [(key: [UInt8], name: String)] = []
-        while let entry = readdir(folder) {
-            let name = withUnsafePointer(to: &entry.pointee.d_name) {
-                String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
-            }
-            if name == "." || name == ".." { continue }
-            guard names.count < Playlist.memberLimit else {
-                throw .failure("\(path) has more than \(Playlist.memberLimit) members")
-            }
-            names.append((FolderListing.sortKey(of: name), name))
+        let all = try FolderListing.names(in: path)
+        // These play with their films.
+        let subtitles = SubtitleFolder(names: all).names
+        var names = all.filter { !subtitles.contains($0) }.map {
+            (key: FolderListing.sortKey(of: $0), name: $0)
         }
         names.sort { $0.key.lexicographicallyPrecedes($1.key) }
         let prefix = path.hasSuffix("/") ? path : path + "/"
@@ -40,6 +31,26 @@ struct FolderListing {
                 members.append(Playlist.Member(location: location, origin: .folder))
             }
         }
+    }
+
+    /// The names in the folder at `path`, in any order.
+    static func names(in path: String) throws(StageError) -> [String] {
+        guard let folder = opendir(path) else {
+            throw .failure("cannot open \(path): \(FileBytes.errorText())")
+        }
+        defer { closedir(folder) }
+        var names: [String] = []
+        while let entry = readdir(folder) {
+            let name = withUnsafePointer(to: &entry.pointee.d_name) {
+                String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
+            }
+            if name == "." || name == ".." { continue }
+            guard names.count < Playlist.memberLimit else {
+                throw .failure("\(path) has more than \(Playlist.memberLimit) members")
+            }
+            names.append(name)
+        }
+        return names
     }
 
     /// Which files are left out by their names: one sentence for each reason, with up to `nameLimit` names.

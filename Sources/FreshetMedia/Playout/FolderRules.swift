@@ -89,7 +89,8 @@ enum FolderRules {
         isMusic(path) || videoExtensions.contains(fileExtension(of: path))
     }
 
-    private static func fileExtension(of path: String) -> String {
+    /// What follows the last dot of `path`, in lower case.
+    static func fileExtension(of path: String) -> String {
         path.lastIndex(of: ".").map { path[$0...].dropFirst().lowercased() } ?? ""
     }
 

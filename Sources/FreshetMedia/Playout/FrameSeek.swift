@@ -45,6 +45,7 @@ final class FrameSeek: FrameReader {
 
     override var usedOptions: Set<String>? { reader.usedOptions }
     override var isEndless: Bool { reader.isEndless }
+    override var subtitleCount: Int { reader.subtitleCount }
 
     /// Reads up to `target`. After ``Outcome/noKeyframe`` the input can still be read, with video from its next
     /// keyframe on.
@@ -99,13 +100,19 @@ final class FrameSeek: FrameReader {
         let shown = frame.shownTime
         if isKeyframe, let target, shown <= target + FrameSeek.tolerance {
             keyframeTime = shown
-            kept.removeAll { $0.stream == video || $0.shownTime + $0.duration <= shown }
+            kept.removeAll { $0.stream == video || FrameSeek.end(of: $0) <= shown }
             keptByteCount = 0
         }
-        guard keyframeTime != nil || shown + frame.duration > target ?? .min else { return }
+        guard keyframeTime != nil || FrameSeek.end(of: frame) > target ?? .min else { return }
         kept.append(frame)
         keptByteCount += frame.sample.bytes.count + InterleaveLimits.frameOverhead
         if keptByteCount > InterleaveLimits.byteCount { forgetKeyframe() }
+    }
+
+    /// A subtitle without a duration lasts until the next one.
+    private static func end(of frame: TrackFrame) -> Int64 {
+        let isOpen = frame.duration == 0 && frame.track.isConvertedSubtitle
+        return frame.shownTime + (isOpen ? InputContainer.subtitleLookBack : frame.duration)
     }
 
     private func forgetKeyframe() {
@@ -128,7 +135,7 @@ final class FrameSeek: FrameReader {
 
     private func admits(_ frame: TrackFrame) -> Bool {
         if frame.stream == video { return decodable.admits(frame) }
-        guard let start, frame.shownTime + frame.duration <= start else { return true }
+        guard let start, FrameSeek.end(of: frame) <= start else { return true }
         // A time that is further back is after a jump of the clock.
         return start - frame.shownTime > MonotonicTimeline.jumpLimit
     }

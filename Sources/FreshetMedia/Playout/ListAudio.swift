@@ -35,7 +35,7 @@ struct ListAudio {
     /// So many files are opened to be sure that audio which no encoder makes can be copied throughout.
     private static let previewLimit = 100
     /// So many are opened to find further tracks. Every list does that, and waits for it.
-    private static let trackPreviewLimit = 8
+    static let trackPreviewLimit = 8
 
     private var slots: [Slot] = []
 

@@ -15,7 +15,7 @@ final class PlaylistPreview {
         var video: MediaTrack? { tracks.first(where: \.isMovingPicture) }
         /// Its audio tracks that have begun.
         var audio: [MediaTrack] { tracks.filter { $0.isAudio && $0.isKnown } }
-        private var tracks: [MediaTrack] { if case .media(let tracks) = self { tracks } else { [] } }
+        var tracks: [MediaTrack] { if case .media(let tracks) = self { tracks } else { [] } }
     }
 
     /// So many files with video or audio are opened for most questions.

@@ -45,6 +45,16 @@ final class PlaylistReader: FrameReader {
         joiner = EntryJoiner(continuing: past.clock, tracks: ListTracks(opener.options, walk: walk))
     }
 
+    /// The tracks of the next few entries.
+    func nextTracks() -> [[MediaTrack]] {
+        var found: [[MediaTrack]] = []
+        _ = walk.preview().first(mediaLimit: ListAudio.trackPreviewLimit, skipsMusic: true) { item in
+            found.append(item.tracks)
+            return false
+        }
+        return found
+    }
+
     private var played: Nanoseconds { playedBefore + joiner.played }
 
     override func next() throws(StageError) -> FrameEvent? {

@@ -10,8 +10,8 @@ import FreshetWire
 final class TransportStreamReader {
     /// Which streams are read, and for whom.
     enum Purpose {
-        /// The first video and the audio of the main program, without damaged frames.
-        case live
+        /// The first video and the audio of the main program, without damaged frames. If it `hasSubtitles`, also its DVB subtitles and teletext.
+        case live(hasSubtitles: Bool)
         /// All frames of the selected streams, in the order of their times if it `interleaves`.
         case whole(StreamSelection, interleaves: Bool = false)
     }
@@ -42,6 +42,7 @@ final class TransportStreamReader {
     /// The events of the tracks before the last replacement.
     private var earlierEvents: [FrameEvent] = []
     private let interleaves: Bool
+    private let hasLiveSubtitles: Bool
     private var interleaver: InputInterleaver?
     private var scrambledCount = 0
     /// The scrambled packets of video and audio since the first format.
@@ -58,6 +59,7 @@ final class TransportStreamReader {
         self.startTimeoutMicroseconds = startTimeoutMicroseconds
         selection = if case .whole(let selection, _) = purpose { selection } else { nil }
         interleaves = if case .whole(_, true) = purpose { true } else { false }
+        hasLiveSubtitles = if case .live(true) = purpose { true } else { false }
         maps = ProgramMaps(isMainOnly: selection == nil)
         readers = ElementaryReaders(isLive: selection == nil)
     }
@@ -181,10 +183,11 @@ final class TransportStreamReader {
         let video = listing.streams.first(where: \.track.isVideo)
         let selected = listing.streams.filter {
             selection?.matches(stream: $0.index, of: listing.container.context, ffmpeg)
-                ?? ($0.track.isAudio || $0.index == video?.index)
+                ?? ($0.track.isAudio || $0.index == video?.index
+                    || hasLiveSubtitles && $0.track.kind == AVMEDIA_TYPE_SUBTITLE)
         }
         let unidentified = listing.streams.filter(\.isUnidentified)
-        if isLive, selected.isEmpty, unidentified.isEmpty {
+        if isLive, !selected.contains(where: \.track.isPlayed), unidentified.isEmpty {
             throw .failure("the stream's main program has no video and no audio")
         }
         if selected.isEmpty, unidentified.isEmpty, tracks == nil { _ = try medium(of: listing) }

@@ -36,6 +36,8 @@ class FrameReader {
     var statedMicroseconds: Int64? { nil }
     /// FFmpeg's name for the container of one input.
     var formatName: String { "" }
+    /// How many streams of subtitles one input has, whether they are selected or not.
+    var subtitleCount: Int { 0 }
     /// Says how the input's data arrives, before the first event is read. That decides how frames are interleaved.
     func setDelivery(_ delivery: Delivery) {}
 }
@@ -46,6 +48,8 @@ class FrameWriter {
     func take(_ event: FrameEvent) throws(StageError) -> Bool { true }
     /// Takes a picture of a live stream that is probably whole. It comes again as an event when that is known.
     func take(guess: TrackFrame) {}
+    /// Takes the captions of a live stream, when they have changed and after each keyframe.
+    func take(captions: [CaptionTrack]) {}
     /// The PCR of a live stream has reached `microseconds` of the frames' clock.
     func advance(to microseconds: Int64) throws(StageError) {}
     /// A live stream has stalled. More events may follow.
@@ -69,16 +73,26 @@ class FrameWriter {
 final class ClosureWriter: FrameWriter {
     private let body: (FrameEvent) throws(StageError) -> Void
     private let end: () throws(StageError) -> Void
+    private let captions: ([CaptionTrack]) -> Void
 
     init(
-        finish: @escaping () throws(StageError) -> Void = {},
+        finish: @escaping () throws(StageError) -> Void = {}, captions: @escaping ([CaptionTrack]) -> Void,
         _ body: @escaping (FrameEvent) throws(StageError) -> Void
     ) {
         self.body = body
+        self.captions = captions
         end = finish
     }
 
+    convenience init(
+        finish: @escaping () throws(StageError) -> Void = {},
+        _ body: @escaping (FrameEvent) throws(StageError) -> Void
+    ) {
+        self.init(finish: finish, captions: { _ in }, body)
+    }
+
     override func finish() throws(StageError) { try end() }
+    override func take(captions: [CaptionTrack]) { self.captions(captions) }
 
     override func take(_ event: FrameEvent) throws(StageError) -> Bool {
         try body(event)

@@ -30,6 +30,8 @@ final class MediaTrack: @unchecked Sendable {
         var statedEnd: Int64?
         /// For a track of a playlist's entry: the list's track that it plays on.
         var list: ListTrack?
+        /// For subtitles that have a file of their own: its path.
+        var subtitleFile: String?
     }
 
     /// FFmpeg's codec parameters; owned by this object.

@@ -9,6 +9,8 @@ import FreshetCore
 struct StreamSelection {
     typealias Context = UnsafeMutablePointer<AVFormatContext>
 
+    /// The film's subtitle files, which count as streams behind its own.
+    var files: [SubtitleFile] = []
     private let specifiers: [String]
     private let picksBest: Bool
 
@@ -31,6 +33,11 @@ struct StreamSelection {
                 throw .usage("streams: '\(specifier)' is not a stream specifier such as v:0, a:1, s or p:1")
             }
             if matches.contains(where: { $0 > 0 }) { continue }
+            if try !files(matching: specifier, after: StreamSelection.subtitleCount(of: context), ffmpeg)
+                .isEmpty
+            {
+                continue
+            }
             let programs = InputProgram.all(of: context, ffmpeg).map { String($0.id) }
             let has =
                 specifier.hasPrefix("p:") && !programs.isEmpty
@@ -74,6 +81,41 @@ struct StreamSelection {
         }
         if isStrict { _ = try streams(ffmpeg, of: context, name: name) }
         return format.tracks.indices.filter { matches(stream: $0, of: context, ffmpeg) }
+    }
+
+    /// The selected ``files`` of a film that has `ownCount` streams of subtitles.
+    func selectedFiles(after ownCount: Int, _ ffmpeg: FFmpeg) throws(StageError) -> [SubtitleFile] {
+        var numbers: [Int] = []
+        for specifier in specifiers { numbers += try files(matching: specifier, after: ownCount, ffmpeg) }
+        return files.indices.filter { specifiers.isEmpty || files[$0].isNamed || numbers.contains($0) }.map {
+            files[$0]
+        }
+    }
+
+    static func subtitleCount(of context: Context) -> Int {
+        (0..<Int(context.pointee.nb_streams)).count {
+            context.pointee.streams[$0]?.pointee.codecpar.pointee.codec_type == AVMEDIA_TYPE_SUBTITLE
+        }
+    }
+
+    /// A file is selected as a subtitle stream, or by any code of its language.
+    private func files(matching specifier: String, after ownCount: Int, _ ffmpeg: FFmpeg) throws(StageError)
+        -> [Int]
+    {
+        guard let first = files.first, specifier.hasPrefix("s") || specifier.hasPrefix("m:") else {
+            return []
+        }
+        var parts = specifier.split(separator: ":").map(String.init)
+        if let key = parts.firstIndex(of: "language"), let language = parts.dropFirst(key + 1).first {
+            parts[key + 1] = Language(known: language)?.code ?? language
+        }
+        var entries: [MediaFormat.Entry] = []
+        for file in repeatElement(first, count: ownCount) + files {
+            entries.append(.init(track: try file.track(ffmpeg, codec: AV_CODEC_ID_TEXT)))
+        }
+        let numbers = try StreamSelection(parts.joined(separator: ":"))
+            .tracks(of: MediaFormat(entries, .init()), ffmpeg, name: "", isStrict: false)
+        return numbers.map { $0 - ownCount }.filter { $0 >= 0 }
     }
 
     private static func isMedia(_ stream: UnsafeMutablePointer<AVStream>?) -> Bool {

@@ -11,12 +11,16 @@ final class Encoder {
     let track: MediaTrack
     /// What the last filters do to a source that does not fit, for the user.
     private(set) var notice: String?
+    /// Draws subtitles into the pictures.
+    var overlay: SubtitleOverlay?
     private let ffmpeg: FFmpeg
     private let context: UnsafeMutablePointer<AVCodecContext>
     /// The filters, and what they were made for.
     private var graph: FilterGraph?
     private var graphInput: [Int32] = []
     private var graphSource: MediaTrack?
+    /// The size of the video within the pictures, which may be padded.
+    private var pictureSize: (width: Int32, height: Int32) = (0, 0)
     /// Where the last decoded frame ends, in microseconds; and the last time given to the encoder.
     private var expectedTime: Int64?
     private var lastTime = Int64.min
@@ -153,6 +157,7 @@ final class Encoder {
             let aspect = Double(frame.width) * source.pixelAspect.value / Double(frame.height)
             size = encoding.shape.size(fitting: orientation.isTransposed ? 1 / aspect : aspect)
         }
+        pictureSize = size
         let stored =
             orientation.isTransposed ? "\(size.height):\(size.width)" : "\(size.width):\(size.height)"
         var filters = [
@@ -250,6 +255,10 @@ final class Encoder {
             if shown >= keyframeDeadline {
                 frame.pointee.pict_type = AV_PICTURE_TYPE_I
                 keyframeDeadline = encoding.isRendition ? .max : shown + Encoder.keyframeIntervalMicroseconds
+            }
+            if let drawn = try overlay?.draw(on: frame, at: shown, area: pictureSize) {
+                defer { extendLifetime(drawn) }
+                return try send(drawn.pointer, ready: &ready)
             }
         }
         try send(frame, ready: &ready)

@@ -18,6 +18,8 @@ package struct TranscodeOptions: Sendable {
     let audioRate: Int?
     /// What video is scaled to; `nil` keeps its size.
     package var size: PictureSize?
+    /// The DVB subtitles that are drawn into the video, and not passed on.
+    package var burnedLanguage: Language?
     /// True when only audio is re-encoded.
     var keepsVideo = false
     private var prefersAAC = false

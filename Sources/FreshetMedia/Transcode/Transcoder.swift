@@ -27,6 +27,9 @@ final class Transcoder: FrameWriter {
     /// Encoders need times that never go back.
     private var timeline = Timeline()
     private var trimmer = JoinTrimmer()
+    /// How far the timeline has moved the last frame.
+    private var shift: Int64 = 0
+    private var overlay: SubtitleOverlay?
     private var reported: Set<String> = []
     private var isWanted = true
 
@@ -50,15 +53,22 @@ final class Transcoder: FrameWriter {
             if jobs.isEmpty { try begin(format) }
             let placement = timeline.place(sample)
             if format.tracks[sample.track].movesClock {
+                shift = placement.shift
                 try drainPausedAudio(before: placement, of: sample.track)
             }
             if let job = jobs[sample.track] {
                 try run(job, sample, track: sample.track)
+            } else if let overlay, overlay.track === format.tracks[sample.track] {
+                overlay.take(sample)
             } else {
                 try give(sample, of: format.tracks[sample.track])
             }
         }
         return isWanted
+    }
+
+    override func take(captions: [CaptionTrack]) {
+        output.take(captions: captions.map { $0.moved(by: shift) })
     }
 
     override func finish() throws(StageError) {
@@ -101,7 +111,21 @@ final class Transcoder: FrameWriter {
         let running = jobs.compactMap { $0 }
         try reportTranscoding(running)
         if let notice = options.unusedRates(encoded: running.map(\.source)) { try report(notice) }
+        if let language = options.burnedLanguage { try chooseOverlay(in: language) }
         try giveFormat()
+    }
+
+    private func chooseOverlay(in language: Language) throws(StageError) {
+        let tracks = format.tracks.filter { $0.codec == AV_CODEC_ID_DVB_SUBTITLE }
+        let languages = tracks.map { Language(stated: $0.identity.language) }
+        guard format.tracks.contains(where: \.isVideo), let index = language.index(among: languages) else {
+            overlay = nil
+            let others = languages.isEmpty ? "" : "; it has \(languages.map(\.code).joined(separator: ", "))"
+            return try report(
+                "nothing is burned in, since the input has no video with subtitles in \(language.code)\(others)"
+            )
+        }
+        if overlay?.track !== tracks[index] { overlay = try SubtitleOverlay(tracks[index]) }
     }
 
     /// The encoder for `source`, which is `former` if that can go on.
@@ -171,7 +195,10 @@ final class Transcoder: FrameWriter {
 
     private func giveFormat() throws(StageError) {
         let entries = zip(format.entries, jobs).map { entry, job in
-            job.map { MediaFormat.Entry(track: $0.encoder.track, isStopped: entry.isStopped) } ?? entry
+            if entry.track === overlay?.track {
+                return MediaFormat.Entry(track: entry.track, isStopped: true)
+            }
+            return job.map { MediaFormat.Entry(track: $0.encoder.track, isStopped: entry.isStopped) } ?? entry
         }
         var medium = format.medium
         // The timeline has removed the jumps, so every step that is left is a gap.
@@ -193,6 +220,7 @@ final class Transcoder: FrameWriter {
                 jobs[track] = job
                 try giveFormat()
             }
+            job.encoder.overlay = overlay
             try job.encoder.encode(frame, of: job.source, ready: &ready)
         }
         if let sample, reportsSlowness, job.source.isVideo {

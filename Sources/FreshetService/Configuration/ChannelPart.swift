@@ -19,7 +19,8 @@ enum ChannelPart: CaseIterable {
                 "loop", "streams", "format", "live", "user-agent", "header", "input-options", "congestion",
                 "fallback", "repair", "multicast", "quality", "bridge", "no-forward", "uplink", "site",
                 "standby",
-                "from", "heal", "heal-for", "transport", "secret", "pace", "speed", "filter",
+                "from", "heal", "heal-for", "transport", "secret", "pace", "speed", "filter", "subtitles",
+                "subtitles-burn",
             ]
         ),
         ([.source, .recording], ["transcode", "video-rate", "audio-rate", "size"]),

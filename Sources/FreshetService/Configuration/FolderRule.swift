@@ -16,7 +16,8 @@ struct FolderRule: Sendable {
         URLParts.Schemes.stream.names + URLParts.Schemes.push.names + ["http", "https", "rtsp", "rtsps"])
     /// What help calls values that name no file and no program.
     private static let plainValues: Set<String> = [
-        "ADDRESS:PORT", "FACTOR", "HEADER", "LIST", "N", "NAME", "SCHEME", "SIZE", "TEXT", "-TIME|start",
+        "ADDRESS:PORT", "FACTOR", "HEADER", "LANGUAGE", "LIST", "N", "NAME", "SCHEME", "SIZE", "TEXT",
+        "-TIME|start",
         "TITLE", "TOKEN", "auto|NAME",
     ]
 
@@ -75,6 +76,8 @@ struct FolderRule: Sendable {
                 var suffixed = checked
                 suffixed.text += "-2"
                 if kind == "FILE" { _ = try path(suffixed) }
+            } else if kind == "auto|off|FILE" {
+                if SubtitleChoice(setting.text).path != nil { checked = try path(setting) }
             } else if details.isLocation || kind == "URL" {
                 checked = try location(setting)
             } else if !FolderRule.plainValues.contains(kind) {

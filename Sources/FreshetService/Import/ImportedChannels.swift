@@ -186,7 +186,8 @@ struct ImportedChannels: Sendable {
         if list.entries.isEmpty { notices.append("\(path) has no entries") }
         // The files that the service file gives these channels may be anywhere.
         let given = settings.samples.flatMap {
-            $0.plan.keyFiles + $0.plan.allStages.flatMap { ["ca-file", "backup"].map($0.text(ifAny:)) }
+            $0.plan.keyFiles
+                + $0.plan.allStages.flatMap { ["ca-file", "backup", "subtitles"].map($0.text(ifAny:)) }
         }
         var allowed = FileLimits(
             folders: [list.folder]

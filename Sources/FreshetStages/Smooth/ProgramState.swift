@@ -21,6 +21,7 @@ struct ProgramState {
     private struct Track: Equatable {
         var pid: UInt16
         var streamType: UInt8
+        var isDVBSubtitle: Bool
     }
 
     /// A PCR that is further than this from its media time has jumped, even if its datagram is not marked.
@@ -46,6 +47,11 @@ struct ProgramState {
 
     /// True for a packet of the PAT or of the PMT.
     func isTable(_ packet: TSPacket) -> Bool { reader.wants(packet) }
+
+    /// True for a packet of DVB subtitles that go with video.
+    func isSubtitle(_ packet: TSPacket) -> Bool {
+        videoPID != TSPacket.nullPID && tracks.contains { $0.isDVBSubtitle && $0.pid == packet.pid }
+    }
 
     /// The media time of the PCR in `packet`, which is near `time`; `nil` if it has none of this clock.
     func referenceTime(of packet: TSPacket, near time: Int64) -> Int64? {
@@ -105,7 +111,9 @@ struct ProgramState {
                     video = stream.pid
                     isMPEG = stream.isMPEGVideo
                 }
-                next.append(Track(pid: stream.pid, streamType: stream.streamType))
+                next.append(
+                    Track(pid: stream.pid, streamType: stream.streamType, isDVBSubtitle: stream.isDVBSubtitle)
+                )
             }
             found = (video ?? TSPacket.nullPID, map.clockPID ?? formerClock)
         }

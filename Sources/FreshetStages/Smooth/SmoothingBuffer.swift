@@ -103,7 +103,10 @@ struct SmoothingBuffer: ~Copyable {
     }
 
     private mutating func append(_ packet: TSPacket, bytes: RawSpan, step: UInt8) {
-        if program.isTable(packet) {
+        // Freshet's muxers write the picture of a subtitle in one piece, which is as large as a frame.
+        if program.isTable(packet)
+            || isRemuxed && packet.pid != program.videoPID && program.isSubtitle(packet)
+        {
             videoRate.add(1, at: end)
             video.appendTable(bytes, step: step, earliest: end - window, deadline: end)
         } else if packet.pid == program.videoPID {

@@ -1,7 +1,7 @@
 import FreshetCore
 import FreshetWire
 
-/// The packets that smoothing moves: those of the video, and PAT and PMT, which keep their position between its frames.
+/// The packets that smoothing moves: those of the video; and PAT, PMT and subtitles, which keep their position between its frames.
 ///
 /// Video is held as the bytes of its PES packets and is cut into TS packets again. So a PCR can go into any of them, and
 /// needs no packet of its own. In the packets that it gives, the continuity counter is the `step` from the last one.
@@ -50,7 +50,7 @@ struct VideoQueue: ~Copyable {
 
     // MARK: Taking
 
-    /// Adds a packet of the PAT or the PMT.
+    /// Adds a packet of the PAT, the PMT or subtitles.
     mutating func appendTable(_ bytes: RawSpan, step: UInt8, earliest: Int64, deadline: Int64) {
         packets.append(packet: bytes, counter: step)
         deferred = (deferred.count + 1, earliest, deadline)

@@ -123,10 +123,16 @@ public struct ElementaryStream: ~Escapable {
 
     /// False for sections, metadata, teletext and DVB subtitles (ETSI EN 300 468 table 12).
     package var mayBePlayed: Bool {
-        var isText = false
-        Descriptors.forEach(0x56, in: descriptors) { _ in isText = true }
-        Descriptors.forEach(0x59, in: descriptors) { _ in isText = true }
-        return !isText && !carriesSections && streamType != 0x15
+        var isTeletext = false
+        Descriptors.forEach(0x56, in: descriptors) { _ in isTeletext = true }
+        return !isTeletext && !isDVBSubtitle && !carriesSections && streamType != 0x15
+    }
+
+    /// True for a stream with a subtitling descriptor.
+    package var isDVBSubtitle: Bool {
+        var hasDescriptor = false
+        Descriptors.forEach(0x59, in: descriptors) { _ in hasDescriptor = true }
+        return hasDescriptor
     }
 
     /// True for MPEG-1, MPEG-2, MPEG-4, H.264, HEVC and VVC video.

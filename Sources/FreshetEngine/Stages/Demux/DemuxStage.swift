@@ -50,6 +50,10 @@ public struct DemuxStage: Stage, ~Copyable {
                     "give all entries of a playlist the same tracks, for transcode to match; false: add only silence"
                 ),
                 StageParameter(
+                    "subtitles", .text, default: "off",
+                    "which become DVB subtitles: auto for the film's own and the files beside it, a FILE, or off"
+                ),
+                StageParameter(
                     "mapped", .flag, default: "false",
                     "deprecated: the file is read the same way with or without it"),
             ] + TLSTrust.parameters + RequestHeaders.parameters + [
@@ -110,6 +114,7 @@ public struct DemuxStage: Stage, ~Copyable {
         options.rounds = try DemuxStage.rounds(arguments.text("loop"))
         options.isLive = ["on": true, "off": false][arguments.text("live")]
         options.fillsTracks = arguments.flag("fill-tracks")
+        options.subtitles = SubtitleChoice(arguments.text("subtitles"))
         options.start = try DemuxStage.start(arguments)
         options.duration = arguments.duration("duration").flatMap { $0 > .zero ? $0 : nil }
         options.timeout = arguments.duration("timeout") ?? options.timeout
@@ -137,7 +142,9 @@ public struct DemuxStage: Stage, ~Copyable {
         options.socket = socket
         notices = socket == nil ? FFmpegURL.translateStreamOptions(in: &options) : []
         mayWait = DemuxStage.waiting(arguments: arguments) == .long
-        files = (locations + [options.caFile]).map { InputFiles($0, rule: arguments.fileRule) }
+        files = (locations + [options.caFile, options.subtitles.path ?? ""]).map {
+            InputFiles($0, rule: arguments.fileRule)
+        }
         medium = ReturningInput(
             options, returns: returns, isHosted: arguments.host != nil, listener: listener)
     }

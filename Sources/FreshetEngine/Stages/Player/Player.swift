@@ -10,6 +10,9 @@ enum Player: String, CaseIterable {
         var isFullscreen = false
         var tile: Tile?
         var title = ""
+        /// The subtitles that are shown, and their PID if the stream has named it before the player starts.
+        var subtitles: Language?
+        var subtitlePID: UInt16?
         /// Only VLC must be told, and only for a tile.
         var pictureSize: PictureSize?
     }
@@ -79,6 +82,10 @@ enum Player: String, CaseIterable {
         ]
         if hasDisplay { words.append("--force-window=immediate") }
         if window.isFullscreen { words.append("--fullscreen") }
+        if let language = window.subtitles {
+            let codes = language.codes + [Language.undetermined.code]
+            words += ["--sid=auto", "--sub-visibility=yes", "--slang=\(codes.joined(separator: ","))"]
+        }
         if let tile = window.tile { words += ["--vf-append=lavfi=[\(tile.cropFilter)]", "--keepaspect=no"] }
         return words
     }
@@ -93,6 +100,12 @@ enum Player: String, CaseIterable {
             "--no-video-title-show", "--video-title=\(window.title)",
         ]
         if window.isFullscreen { words.append("--fullscreen") }
+        if let language = window.subtitles {
+            words += [
+                "--spu",
+                window.subtitlePID.map { "--sub-track-id=\($0)" } ?? "--sub-language=\(language.code)",
+            ]
+        }
         if let tile = window.tile, let size = window.pictureSize { words += tile.vlcOptions(size) }
         return words
     }
@@ -105,6 +118,8 @@ enum Player: String, CaseIterable {
         ]
         words += ["-threads", "\(decoderThreadCount)"]
         if window.isFullscreen { words.append("-fs") }
+        // It would show the first subtitles unasked.
+        words += window.subtitlePID.map { ["-sst", "i:\($0)"] } ?? ["-sn"]
         if let tile = window.tile { words += ["-vf", tile.cropFilter] }
         return words + ["-i", "-"]
     }

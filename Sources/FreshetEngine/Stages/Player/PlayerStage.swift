@@ -19,6 +19,8 @@ package struct PlayerStage: Stage, ~Copyable {
                     "the player; auto: the first that is installed and can run"),
                 StageParameter("fullscreen", .flag, default: "false", "fill the screen"),
                 StageParameter(
+                    "subtitles", .text, default: "", "show the subtitles of this language, such as de"),
+                StageParameter(
                     "tile", .text, default: "",
                     "show one part of a video wall, as COLUMNSxROWS:NUMBER, such as 2x2:1"),
                 StageParameter(
@@ -51,6 +53,9 @@ package struct PlayerStage: Stage, ~Copyable {
         restarts = arguments.flag("restart")
         var window = Player.Window(isFullscreen: arguments.flag("fullscreen"))
         if arguments.has("tile") { window.tile = try Tile(arguments.text("tile")) }
+        if arguments.has("subtitles") {
+            window.subtitles = try Language(arguments.text("subtitles"), for: "subtitles")
+        }
         window.title = PlayerStage.title(of: arguments.has("source") ? arguments.text("source") : "")
         screen = Screen(window: window)
     }

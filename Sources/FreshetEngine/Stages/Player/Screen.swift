@@ -12,6 +12,7 @@ struct Screen: ~Copyable {
     private var clock = ScreenClock()
     private var service = ServiceName()
     private var format = ProgramFormat()
+    private var subtitles: SubtitleListing?
     private var margin = PlayerMargin()
     private var firstArrival: Instant?
     private var feed = PlayerFeed()
@@ -24,6 +25,7 @@ struct Screen: ~Copyable {
     init(window: Player.Window) {
         self.window = window
         fallbackTitle = window.title
+        subtitles = window.subtitles.map(SubtitleListing.init)
     }
 
     /// When ``advance(to:)`` and ``write(at:)`` must be called.
@@ -43,6 +45,7 @@ struct Screen: ~Copyable {
     mutating func take(_ packet: borrowing Packet, due: Instant, at now: Instant) {
         firstArrival = firstArrival ?? now
         service.take(packet.bytes)
+        subtitles?.take(packet.bytes)
         let hasOtherTracks = format.take(packet.bytes)
         margin.take(packet.bytes, format: format, clock: clock)
         let hasJumped = clock.take(packet.bytes, at: due)
@@ -78,6 +81,7 @@ struct Screen: ~Copyable {
                 "VLC cannot show a tile of this stream, whose picture size is unknown; use --player mpv")
         }
         window.pictureSize = format.pictureSize
+        window.subtitlePID = subtitles?.pid
         window.title = service.title ?? fallbackTitle
         let started = try PlayerProcess(player, window: window, poller: poller)
         process = started
@@ -119,6 +123,7 @@ struct Screen: ~Copyable {
 
     /// Reads what the player has written. Returns its end, if it says that it is of no more use.
     mutating func read(context: inout StageContext) -> PlayerProcess.End? {
+        if let notice = subtitles?.notice.take() { context.report(.notice(notice)) }
         guard let process else { return nil }
         for line in process.control.readLines() {
             switch steering?.take(line, clock: clock, now: context.now) {

@@ -11,7 +11,10 @@ package struct TranscodeStage: Stage, ~Copyable {
             parameters: parameters(mode: "mode") + [
                 StageParameter(
                     "format", .text, default: "ts",
-                    "the container that the tracks are for: ts, mkv, mp4, webm, mp3 …")
+                    "the container that the tracks are for: ts, mkv, mp4, webm, mp3 …"),
+                StageParameter(
+                    "subtitles-burn", .text, default: "",
+                    "with mode=all: draw the DVB subtitles of this language into the video"),
             ],
             example:
                 "demux input=talk.webm ! transcode ! packetize ! pace ! udp-send to=rtp://239.77.1.1:5004"
@@ -59,8 +62,12 @@ package struct TranscodeStage: Stage, ~Copyable {
     private var delivery = Delivery.stored
 
     package init(arguments: StageArguments) throws(StageError) {
-        thread = try TranscodeThread(
-            TranscodeStage.options(arguments, mode: "mode"), formatName: arguments.text("format"))
+        var options = try TranscodeStage.options(arguments, mode: "mode")
+        if case let language = arguments.text("subtitles-burn"), !language.isEmpty {
+            guard options.mode == .all else { throw .usage("subtitles-burn needs mode=all") }
+            options.burnedLanguage = try Language(language, for: "subtitles-burn")
+        }
+        thread = try TranscodeThread(options, formatName: arguments.text("format"))
     }
 
     init(_ thread: TranscodeThread) { self.thread = thread }
