@@ -1,5 +1,6 @@
 // @ts-check
 // A MediaSource with one SourceBuffer for each track of a run.
+import { captionsOf } from "./captions.js";
 import { mediaType } from "./codecs.js";
 
 /** @import { Chunk } from "./chunk.js" */
@@ -64,6 +65,7 @@ export class Buffers {
     // A ManagedMediaSource opens only where AirPlay is ruled out.
     video.disableRemotePlayback = true;
     video.src = url;
+    captionsOf(video)?.restart();
   }
 
   /** @param {Chunk} chunk */
@@ -71,6 +73,7 @@ export class Buffers {
     // A tab that has never been shown does not open its source.
     if (this.#tracks.length === 0 && chunk.isKeyframe) this.#queue = [];
     this.#queue.push(chunk);
+    if (!chunk.isInitialization) captionsOf(this.#video)?.take(chunk);
     this.#isEnding = false;
     if (this.#isIdle) this.#attempt(() => this.#write());
   }

@@ -2,6 +2,11 @@
 // The binary messages of the feed, and the order of its chunks.
 
 /**
+ * The cues of one language. Each is shown until the next, from `offset` microseconds after its chunk's time.
+ * @typedef {{ id: string, language: string | null, cues: { offset: number, text: string }[] }} CaptionTrack
+ */
+
+/**
  * @typedef {object} Chunk
  * @property {boolean} isInitialization It holds the run's initialisation segments instead of fragments.
  * @property {boolean} isKeyframe
@@ -14,15 +19,33 @@
  * @property {number} gatewayTime The gateway's time for `mediaTime`, in seconds. In a replay, that is Unix time.
  * @property {Uint8Array<ArrayBuffer>} video
  * @property {Uint8Array<ArrayBuffer>} audio
+ * @property {CaptionTrack[]} [captions]
  * @property {Uint8Array<ArrayBuffer>} bytes The whole message.
  */
 
 export const SIGNATURE_SIZE = 64;
 const HEADER_SIZE = 30;
 const CHUNK = 1, INITIALIZATION = 2, PADDING = 3;
+/** A box of captions has its size, then "free" and "text", and then JSON. */
+const CAPTION_TAG = 0x66726565_74657874n, CAPTION_HEADER_SIZE = 12;
 
 /** @param {ArrayBuffer} message */
 export const isPadding = (message) => new Uint8Array(message)[0] === PADDING;
+
+/**
+ * The captions in front of a chunk's first fragment. Browsers skip their box.
+ * @param {DataView<ArrayBuffer>} media
+ * @returns {CaptionTrack[] | undefined}
+ */
+function parseCaptions(media) {
+  if (media.byteLength < CAPTION_HEADER_SIZE || media.getBigUint64(4) !== CAPTION_TAG) return undefined;
+  try {
+    const size = media.getUint32(0) - CAPTION_HEADER_SIZE;
+    return JSON.parse(new TextDecoder().decode(new Uint8Array(media.buffer, media.byteOffset + CAPTION_HEADER_SIZE, size)));
+  } catch {
+    return undefined;
+  }
+}
 
 /**
  * Reads a binary message; undefined for one that is damaged or of an unknown kind.
@@ -47,6 +70,7 @@ export function parseChunk(message) {
     gatewayTime: Number(view.getBigInt64(18)) / 1e6,
     video: new Uint8Array(message, HEADER_SIZE, videoSize),
     audio: new Uint8Array(message, HEADER_SIZE + videoSize, audioSize),
+    captions: parseCaptions(new DataView(message, HEADER_SIZE, videoSize + audioSize)),
     bytes: new Uint8Array(message),
   };
 }

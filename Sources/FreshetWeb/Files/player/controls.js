@@ -1,5 +1,6 @@
 // @ts-check
 // The player's elements: the video, its title and sentence, and controls for mouse, touch and keyboard.
+import { Captions } from "./captions.js";
 import { html, setText, svg } from "./page.js";
 import { SeekBar } from "./seekbar.js";
 
@@ -13,6 +14,7 @@ const ICONS = {
   sound: `${SPEAKER}M16 9q3 3 0 6M19 6q5.5 6 0 12`,
   muted: `${SPEAKER}M16 9l6 6M22 9l-6 6`,
   enter: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5",
+  captions: "M3 5h18v14H3zM10.5 10H7v4h3.5M17.5 10H14v4h3.5",
   leave: "M9 4v5H4M20 9h-5V4M15 20v-5h5M4 15h5v5",
 };
 /** The controls disappear when the pointer rests for so long. */
@@ -37,6 +39,7 @@ function setButton(button, name, label) {
 
 export class Controls {
   video = html("video", { playsinline: "" });
+  captions = new Captions(this.video);
   seekBar;
   /** It shows the last picture behind the video, while that gets another source. */
   #lastPicture = html("canvas", { hidden: "", "aria-hidden": "true" });
@@ -78,10 +81,13 @@ export class Controls {
     element.classList.add("player");
     element.tabIndex = 0;
     const { row, speed, link, replay, notice } = this.seekBar = new SeekBar(element);
-    const right = html("span", { class: "right" }, this.#share, speed, this.#quality, link, this.#fullScreen);
+    const right = html("span", { class: "right" }, this.#share, speed, this.captions.button, this.captions.menu);
+    right.append(this.#quality, link, this.#fullScreen);
+    this.captions.button.append(icon("captions"));
     const bar = html("div", { class: "bar" }, row, this.#pause, this.#mute, this.#volume, right);
-    element.append(this.#lastPicture, this.video, this.#title, this.#sentence);
+    element.append(this.#lastPicture, this.video, this.captions.element, this.#title, this.#sentence);
     element.append(this.#unmute, this.#start, this.#login, replay, notice, bar);
+    new ResizeObserver(() => element.style.setProperty("--bar", `${bar.offsetHeight}px`)).observe(bar, { box: "border-box" });
     this.#pause.onclick = () => this.#togglePause();
     this.#share.onclick = () => this.onShare();
     this.#quality.onchange = () => this.onQuality(this.#quality.value);
@@ -194,6 +200,7 @@ export class Controls {
     if (event.target !== this.#volume && this.seekBar.press(key, event.shiftKey)) return event.preventDefault();
     if (key === " " || key === "k") this.#togglePause();
     else if (key === "m") this.#setMuted(!this.video.muted);
+    else if (key === "c") this.captions.toggle();
     else if (key === "f") this.#toggleFullScreen();
     else if (key === "arrowup") this.#setVolume(this.#volume.valueAsNumber + 0.1);
     else if (key === "arrowdown") this.#setVolume(this.#volume.valueAsNumber - 0.1);

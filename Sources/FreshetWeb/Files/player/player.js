@@ -15,7 +15,7 @@ export class Player {
   #session;
 
   /**
-   * A player in `element`. It takes `token`, `delay`, `quality` and `at` from the page's own query.
+   * A player in `element`. It takes `token`, `delay`, `quality`, `captions` and `at` from the page's own query.
    * @param {HTMLElement} element
    * @param {{ isPreview?: boolean, onTitle?: (title: string) => void }} options A preview is muted, and has no peers.
    */
@@ -33,9 +33,11 @@ export class Player {
     this.#session?.close();
     [this.#folder, this.#session] = [folder, undefined];
     this.#controls.show({});
+    this.#controls.captions.restart(false);
     if (folder === undefined) return;
     const query = new URLSearchParams(location.search.replaceAll("+", "%2B"));
-    const token = query.get("token");
+    const token = query.get("token"), captions = query.get("captions");
+    if (captions !== null) this.#controls.captions.choose(captions.toLowerCase() || "on");
     const name = folder.split("/").at(-2), search = token ? `?token=${encodeURIComponent(token)}` : "";
     const url = (/** @type {string} */ file, gateway = "") =>
       new URL((gateway ? `${gateway}${name}/` : folder) + file + search, location.href).href;

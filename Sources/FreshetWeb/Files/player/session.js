@@ -214,7 +214,9 @@ export class Session {
     if (isWanted === Boolean(this.#plain)) return;
     this.#plain?.close();
     this.#plain = isWanted ? new PlainPlayback(this.#video, () => this.#playPlain()) : undefined;
-    if (isWanted) this.#rewind.refuseLink();
+    if (!isWanted) return;
+    this.#rewind.refuseLink();
+    this.#controls.captions.restart(false);
   }
 
   get #hasAudio() {
