@@ -127,6 +127,8 @@ struct MainTracks {
                 + (entry.track.identity.language.map { " (\($0))" } ?? "")
         }
         let subject = names.joined(separator: " and ") + (next.count == 1 ? " is" : " are")
-        events.append(.notice("only the \(subject) played; the other tracks are left out"))
+        let hasSubtitles = format.tracks.contains { $0.kind == AVMEDIA_TYPE_SUBTITLE }
+        let exception = hasSubtitles ? ", except that the page shows subtitles that have text" : ""
+        events.append(.notice("only the \(subject) played; the other tracks are left out\(exception)"))
     }
 }

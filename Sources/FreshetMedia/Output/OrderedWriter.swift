@@ -13,6 +13,9 @@ struct OrderedWriter {
         var wait: Int64
     }
 
+    /// A subtitle leaves so many microseconds before the frames of its time. A decoder needs time for its picture, and
+    /// FFmpeg draws it late if a picture that is shown after it has come before.
+    static let subtitleLead: Int64 = 300_000
     /// Between video, an audio frame may leave one PCR interval later than it is meant to.
     private static let leastLead = 45 * MediaTime.ticksPerSecond / 1000
     /// The usual lead, and the PCR interval by which a smoother may send audio earlier still.
@@ -33,6 +36,8 @@ struct OrderedWriter {
     private var oldestAudio: Int64?
     /// `nil` where audio leaves as early as video.
     private var audioLead: AudioLead?
+    /// The time of the first picture, which no subtitle overtakes.
+    private var firstPicture: Int64?
     private let hasVideo: Bool
     private let hasSeveralAudioTracks: Bool
     /// True once audio has had a rate at which a decoder's buffer holds little more than its lead.
@@ -49,6 +54,9 @@ struct OrderedWriter {
         self.output = output
         self.delayMicroseconds = delayMicroseconds
         self.clock = clock
+        if isStored, output.streams.contains(where: { $0.track.codec == AV_CODEC_ID_DVB_SUBTITLE }) {
+            interleaver.leastLead = OrderedWriter.subtitleLead + delayMicroseconds
+        }
         for (index, stream) in output.streams.enumerated() where stream.track.isPlayed {
             // A transcoder's decoder holds the last pictures before a pause until the pause is over.
             let isUnlimited = isStored && stream.track.isVideo && stream.track.attributes.isTranscoded
@@ -61,9 +69,13 @@ struct OrderedWriter {
     mutating func write(_ sample: Sample, of track: MediaTrack, to stream: OutputStream) throws(StageError) {
         let frame = TrackFrame(sample: sample, stream: stream.index, track: track)
         let wait = track.isAudio ? wait(of: frame) : 0
+        var time = frame.time + (hasVideo ? wait : 0)
+        if track.isVideo { firstPicture = firstPicture ?? time }
+        if track.codec == AV_CODEC_ID_DVB_SUBTITLE, let firstPicture {
+            time = max(time - OrderedWriter.subtitleLead, min(time, firstPicture + 1))
+        }
         interleaver.append(
-            Entry(frame: frame, stream: stream, wait: wait), track: stream.index,
-            time: frame.time + (hasVideo ? wait : 0),
+            Entry(frame: frame, stream: stream, wait: wait), track: stream.index, time: time,
             byteCount: sample.bytes.count,
             isPlayed: track.isPlayed)
         while let entry = interleaver.pop() { try write(entry) }

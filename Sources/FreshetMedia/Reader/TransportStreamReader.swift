@@ -191,7 +191,8 @@ final class TransportStreamReader {
             throw .failure("the stream's main program has no video and no audio")
         }
         if selected.isEmpty, unidentified.isEmpty, tracks == nil { _ = try medium(of: listing) }
-        hasOthers = maps.hasOtherPrograms || selected.count < listing.streams.count
+        let playedCount = selected.count { !isLive || $0.track.isPlayed }
+        hasOthers = maps.hasOtherPrograms || playedCount < listing.streams.count
         let earlier = readers.all
         var ready: [TrackFrame] = []
         let (added, removed) = try readers.update(

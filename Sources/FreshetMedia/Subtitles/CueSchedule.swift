@@ -78,7 +78,7 @@ struct CueSchedule<Content> {
         }
     }
 
-    /// A keyframe is shown at `time`.
+    /// A keyframe asks for a repetition at `time`.
     mutating func noteKeyframe(at time: Int64) {
         guard time - lastKeyframe >= Self.shortestInterval else { return }
         lastKeyframe = time

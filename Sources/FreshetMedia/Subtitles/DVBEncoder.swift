@@ -10,18 +10,24 @@ final class DVBEncoder {
     /// Where `page_state` is: behind the display definition, and the page composition's header and time-out.
     private static let pageStateOffset = 18
 
+    /// The size of the pictures. It never changes, because FFmpeg's decoder keeps the first one.
+    let width: Int
+    let height: Int
     private let ffmpeg: FFmpeg
     private let context: UnsafeMutablePointer<AVCodecContext>
-    private var width = 720
-    private var height = 576
     private var regions: [SubtitlePicture.Bitmap] = []
 
-    init(_ ffmpeg: FFmpeg) throws(StageError) {
+    init(_ ffmpeg: FFmpeg, width: Int32, height: Int32) throws(StageError) {
         guard let codec = ffmpeg.calls.avcodec_find_encoder_by_name("dvbsub"),
             let context = ffmpeg.calls.avcodec_alloc_context3(codec)
         else { throw .failure("this FFmpeg lacks the encoder dvbsub; use --subtitles off") }
         self.ffmpeg = ffmpeg
         self.context = context
+        self.width = Int(width)
+        self.height = Int(height)
+        // Without a size, there is no display definition, and a player assumes 720x576.
+        context.pointee.width = width
+        context.pointee.height = height
         context.pointee.time_base = .microseconds
         let code = ffmpeg.calls.avcodec_open2(context, codec, nil)
         if code < 0 { throw .failure("cannot encode DVB subtitles: \(ffmpeg.explain(code))") }
@@ -32,19 +38,16 @@ final class DVBEncoder {
         ffmpeg.calls.avcodec_free_context(&context)
     }
 
-    /// The display set that shows `picture`. One that is too large gets a lower resolution.
-    func show(_ picture: SubtitlePicture) -> [UInt8] {
-        var scale = 1
+    /// The display set that shows `picture`, or nothing. A picture with too many bytes is made smaller.
+    func show(_ picture: SubtitlePicture?) -> [UInt8] {
+        var share = 1.0
         while true {
-            width = max(1, picture.width / scale)
-            height = max(1, picture.height / scale)
-            regions = picture.regions(scale: scale)
-            // libavcodec counts the versions, and a decoder ignores the one that it has. So few tries must do.
+            regions = picture?.scaled(width: width, height: height, share: share).regions ?? []
             if regions.allSatisfy({ $0.pixels.count <= DVBEncoder.regionPixelLimit }), let bytes = encode() {
                 return bytes
             }
             if regions.isEmpty { return [] }
-            scale *= 2
+            share *= 0.7
         }
     }
 
@@ -56,9 +59,6 @@ final class DVBEncoder {
     }
 
     private func encode() -> [UInt8]? {
-        // Without a size, there is no display definition, and a player assumes 720x576.
-        context.pointee.width = Int32(width)
-        context.pointee.height = Int32(height)
         let rectangles = regions.map(DVBEncoder.makeRectangle)
         defer {
             for rectangle in rectangles {

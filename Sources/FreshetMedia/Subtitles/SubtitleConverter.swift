@@ -17,8 +17,6 @@ final class SubtitleConverter: FrameReader {
 
     /// A muxer may close a longer gap between frames, and would then misplace the subtitles within it.
     private static let longestGap = MonotonicTimeline.jumpLimit
-    /// Text is drawn at the video's size, up to this.
-    private static let largestShape = VideoShape(width: 1920, height: 1080)
 
     private let reader: FrameReader
     private let name: String
@@ -77,13 +75,15 @@ final class SubtitleConverter: FrameReader {
         let isWanted = { [takesOnlyFiles] (track: MediaTrack) in
             hasClock && track.isConvertedSubtitle && (!takesOnlyFiles || track.attributes.subtitleFile != nil)
         }
+        video = next.tracks.first(where: \.isMovingPicture).map(VideoShape.init) ?? video
         // Players choose their tracks at the start.
-        for tracks in [next.tracks] + (preview.take()?() ?? []) {
-            _ = try slots.assign(tracks.filter(isWanted), at: start)
-        }
+        let upcoming = [next.tracks] + (preview.take()?() ?? [])
+        let shapes = upcoming.joined().filter(\.isMovingPicture).map(VideoShape.init)
+        let largest = shapes.max { $0.width < $1.width } ?? video
+        for tracks in upcoming { _ = try slots.assign(tracks.filter(isWanted), over: largest, at: start) }
         let sharesSlots = next.medium.isPlaylist && !next.tracks.contains(where: isWanted)
         let sources = next.tracks.filter { isWanted($0) || sharesSlots && slots.hasSlot(forDVB: $0) }
-        let assigned = try slots.assign(sources, at: start)
+        let assigned = try slots.assign(sources, over: largest, at: start)
         for slot in slots.all {
             slot.schedule.end(at: start) { content in !sources.contains { $0 === content.source } }
             let isText = zip(sources, assigned).first { $1 === slot }?.0.isTextSubtitle
@@ -101,7 +101,6 @@ final class SubtitleConverter: FrameReader {
         }
         format = next
         firstSlotNumber = entries.count
-        video = next.tracks.first(where: \.isMovingPicture).map(VideoShape.init) ?? video
         events.append(.format(MediaFormat(entries + slots.all.map { .init(track: $0.track) }, next.medium)))
     }
 
@@ -160,7 +159,9 @@ final class SubtitleConverter: FrameReader {
         shift = placement.shift
         for slot in slots.all {
             slot.schedule.skip(to: isAfterGap ? placement.decode : last)
-            if frame.track.isVideo, frame.sample.isKeyframe { slot.schedule.noteKeyframe(at: shown) }
+            guard frame.track.isVideo, frame.sample.isKeyframe else { continue }
+            // The muxer then puts the repetition just behind the keyframe, where a new viewer begins.
+            slot.schedule.noteKeyframe(at: placement.decode + OrderedWriter.subtitleLead + 1000)
         }
     }
 
@@ -190,31 +191,24 @@ final class SubtitleConverter: FrameReader {
 
     /// Empty where only the text is repeated.
     private func displaySet(for update: CueSchedule<Slot.Content>.Update, in slot: Slot) -> [UInt8] {
-        var shape = video
-        let excess = max(
-            Double(video.width) / Double(Self.largestShape.width),
-            Double(video.height) / Double(Self.largestShape.height))
-        if excess > 1 {
-            shape.width = max(2, Int32(Double(video.width) / excess + 0.5) & ~1)
-            shape.height = max(2, Int32(Double(video.height) / excess + 0.5) & ~1)
-        }
-        let empty = SubtitlePicture(width: Int(shape.width), height: Int(shape.height))
         switch update {
-        case .repetition where !slot.schedule.isShowing: return slot.encoder.show(empty)
+        case .repetition where !slot.schedule.isShowing: return slot.encoder.show(nil)
         case .repetition(let hasPicture): return hasPicture ? slot.encoder.showAgain() : []
         case .change(let cues):
+            guard let last = cues.last?.content else {
+                slot.text = slot.text.map { _ in "" }
+                return slot.encoder.show(nil)
+            }
             let events = cues.flatMap { cue in
                 cue.content.events.map { (text: $0, microseconds: cue.end - cue.start) }
             }
-            guard let last = cues.last?.content else {
-                slot.text = slot.text.map { _ in "" }
-                return slot.encoder.show(empty)
-            }
             slot.text = events.isEmpty ? last.text : PlainText.of(events.map(\.text))
             if let picture = last.picture { return slot.encoder.show(picture) }
-            let drawn = renderer?.draw(events, of: last.source, shape: shape)
-            if let notice = drawn?.notice { report(notice) }
-            return slot.encoder.show(drawn?.picture ?? empty)
+            var picture = SubtitlePicture(width: slot.encoder.width, height: slot.encoder.height)
+            if let notice = renderer?.draw(events, of: last.source, over: video, into: &picture) {
+                report(notice)
+            }
+            return slot.encoder.show(picture)
         }
     }
 
@@ -238,7 +232,7 @@ extension MediaTrack {
     }
 
     /// False for subtitles that are bitmaps.
-    fileprivate var isTextSubtitle: Bool {
+    var isTextSubtitle: Bool {
         ![
             AV_CODEC_ID_DVD_SUBTITLE, AV_CODEC_ID_DVB_SUBTITLE, AV_CODEC_ID_HDMV_PGS_SUBTITLE,
             AV_CODEC_ID_XSUB,

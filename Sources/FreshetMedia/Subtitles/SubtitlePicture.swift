@@ -45,51 +45,69 @@ struct SubtitlePicture {
         )
     }
 
-    /// The picture as DVB needs it (ETSI EN 300 743): regions that share no row, with an even height and few colours. Each
-    /// `scale` pixels become one.
-    func regions(scale: Int) -> [Bitmap] {
+    /// The picture at another size. It fills the `share` of the width and the height that is at the bottom, in the middle.
+    func scaled(width: Int, height: Int, share: Double) -> SubtitlePicture {
+        if width == self.width, height == self.height, share == 1 { return self }
+        func column(_ x: Int) -> Int {
+            Int(Double(width) * ((1 - share) / 2 + share * Double(x) / Double(self.width)))
+        }
+        func row(_ y: Int) -> Int {
+            Int(Double(height) * (1 - share + share * Double(y) / Double(self.height)))
+        }
+        var scaled = SubtitlePicture(width: width, height: height)
+        for bitmap in bitmaps {
+            let columnCount = column(bitmap.x + bitmap.width) - column(bitmap.x)
+            let rowCount = row(bitmap.y + bitmap.height) - row(bitmap.y)
+            let pixels = (0..<columnCount * rowCount).map { index in
+                let start = index / columnCount * bitmap.height / rowCount * bitmap.width
+                return bitmap.pixels[start + index % columnCount * bitmap.width / columnCount]
+            }
+            scaled.add(
+                x: column(bitmap.x), y: row(bitmap.y), width: columnCount, height: rowCount, pixels: pixels,
+                stride: columnCount, palette: bitmap.palette)
+        }
+        return scaled
+    }
+
+    /// The picture as DVB needs it (ETSI EN 300 743): regions that share no row, with an even height and few colours.
+    var regions: [Bitmap] {
         var groups: [(top: Int, bottom: Int)] = []
         for bitmap in bitmaps.sorted(by: { $0.y < $1.y }) {
-            if let last = groups.last, bitmap.y < last.bottom + SubtitlePicture.regionGap * scale {
+            if let last = groups.last, bitmap.y < last.bottom + SubtitlePicture.regionGap {
                 groups[groups.count - 1].bottom = max(last.bottom, bitmap.y + bitmap.height)
             } else {
                 groups.append((bitmap.y, bitmap.y + bitmap.height))
             }
         }
-        return groups.compactMap { top, bottom in
+        return groups.map { top, bottom in
             let members = bitmaps.filter { (top..<bottom).contains($0.y) }
-            let left = (members.map(\.x).min() ?? 0) / scale
-            let right = (members.map { $0.x + $0.width }.max() ?? 0) / scale
-            let rowCount = min((bottom / scale - top / scale + 1) & ~1, height / scale & ~1)
+            let left = members.map(\.x).min() ?? 0
+            let right = members.map { $0.x + $0.width }.max() ?? 0
+            let rowCount = min((bottom - top + 1) & ~1, height & ~1)
             var region = Bitmap(
-                x: left, y: min(top / scale, height / scale - rowCount), width: right - left,
-                height: rowCount,
-                pixels: [], palette: [])
-            guard region.width > 0, region.height > 0 else { return nil }
-            SubtitlePicture.quantize(SubtitlePicture.blend(members, in: region, scale: scale), into: &region)
+                x: left, y: min(top, height - rowCount), width: right - left, height: rowCount, pixels: [],
+                palette: [])
+            SubtitlePicture.quantize(SubtitlePicture.blend(members, in: region), into: &region)
             return region
         }
     }
 
     /// The pixels of `region`, with their colours multiplied by their alpha.
-    private static func blend(_ layers: [Bitmap], in region: Bitmap, scale: Int) -> [SIMD4<UInt8>] {
+    private static func blend(_ layers: [Bitmap], in region: Bitmap) -> [SIMD4<UInt8>] {
         var blended = [SIMD4<UInt8>](repeating: .zero, count: region.width * region.height)
         for layer in layers {
             let colors = layer.palette.map { color in
                 let parts = SIMD4<UInt32>(255, color >> 16, color >> 8, color) & 255
                 return SIMD4<UInt16>(truncatingIfNeeded: parts &* (color >> 24) / 255)
             }
-            let firstColumn = (layer.x + scale - 1) / scale
-            let endColumn = min(region.x + region.width, (layer.x + layer.width + scale - 1) / scale)
-            for row in 0..<region.height {
-                let sourceRow = (region.y + row) * scale - layer.y
-                guard (0..<layer.height).contains(sourceRow) else { continue }
-                for column in stride(from: firstColumn, to: endColumn, by: 1) {
-                    let color = colors[Int(layer.pixels[sourceRow * layer.width + column * scale - layer.x])]
+            for row in 0..<layer.height where layer.y + row < region.y + region.height {
+                let start = (layer.y + row - region.y) * region.width + layer.x - region.x
+                for column in 0..<layer.width {
+                    let color = colors[Int(layer.pixels[row * layer.width + column])]
                     if color.x == 0 { continue }
-                    let index = row * region.width + column - region.x
-                    let below = SIMD4<UInt16>(truncatingIfNeeded: blended[index])
-                    blended[index] = SIMD4(truncatingIfNeeded: color &+ below &* (255 - color.x) / 255)
+                    let below = SIMD4<UInt16>(truncatingIfNeeded: blended[start + column])
+                    blended[start + column] = SIMD4(
+                        truncatingIfNeeded: color &+ below &* (255 - color.x) / 255)
                 }
             }
         }

@@ -53,19 +53,21 @@ final class TextRenderer {
         calls.library_done(library)
     }
 
-    /// Draws `events` of `track` on a picture of `shape`. Each is drawn as it is in its middle, so that a fade is over.
-    func draw(_ events: [Event], of track: MediaTrack, shape: VideoShape) -> (
-        picture: SubtitlePicture, notice: String?
-    ) {
-        var picture = SubtitlePicture(width: Int(shape.width), height: Int(shape.height))
-        guard let script = calls.new_track(library) else { return (picture, "out of memory for libass") }
+    /// Draws `events` of `track` into the empty `picture`, which is stretched over `video`. Each event is drawn as it is in
+    /// its middle, so that a fade is over. Returns what to tell.
+    func draw(
+        _ events: [Event], of track: MediaTrack, over video: VideoShape, into picture: inout SubtitlePicture
+    ) -> String? {
+        guard let script = calls.new_track(library) else { return "out of memory for libass" }
         defer { calls.free_track(script) }
         let hasStyles = track.codec == AV_CODEC_ID_ASS && !track.extradata.isEmpty
         let header = hasStyles ? track.extradata : TextRenderer.plainHeader
-        calls.set_frame_size(renderer, shape.width, shape.height)
-        calls.set_storage_size(renderer, shape.width, shape.height)
-        calls.set_pixel_aspect(renderer, hasStyles ? 1 : 1 / shape.pixelAspect.value)
-        calls.set_font_scale(renderer, hasStyles ? 1 : min(1, shape.displayAspect))
+        calls.set_frame_size(renderer, Int32(picture.width), Int32(picture.height))
+        calls.set_storage_size(renderer, video.width, video.height)
+        // A script's author has seen its text stretched with the video, as libass does without a ratio.
+        let aspect = Double(picture.width) / Double(picture.height) / video.displayAspect
+        calls.set_pixel_aspect(renderer, hasStyles ? 0 : aspect)
+        calls.set_font_scale(renderer, hasStyles ? 1 : min(1, video.displayAspect))
         calls.set_check_readorder(script, 0)
         calls.process_codec_private(script, header, Int32(header.count))
         _ = calls.track_set_feature(script, Int32(CASS_WRAP_UNICODE), 1)
@@ -85,7 +87,7 @@ final class TextRenderer {
                 stride: Int(image.stride),
                 palette: (0...255).map { ($0 * opacity / 255) << 24 | image.color >> 8 })
         }
-        return (picture, TextRenderer.missingFontNotice())
+        return TextRenderer.missingFontNotice()
     }
 
     private static func missingFontNotice() -> String? {

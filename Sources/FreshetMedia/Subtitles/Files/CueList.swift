@@ -36,9 +36,7 @@ struct CueList {
     init(_ text: String, name: String) throws(StageError) {
         self.name = name
         var lines = LineReader(text)
-        var head = lines
-        var first = head.next()
-        while first?.isEmpty == true { first = head.next() }
+        let first = lines.peek(skipsEmpty: true)
         if first?.first == UInt8(ascii: "[") {
             try readScript(&lines)
         } else {
@@ -68,17 +66,19 @@ struct CueList {
             if isBlockStart, isWebVTT {
                 isComment = ["WEBVTT", "NOTE", "STYLE", "REGION"].contains { line.starts(with: $0.utf8) }
             }
-            var ahead = lines
-            let precedesTimes = ahead.next().map(CueList.hasTimes) == true
             let isNumber = !line.isEmpty && line.allSatisfy(\.isDigit)
+            // Some files have an empty line behind every line, so a number is a label only behind a cue's text.
+            let isOpening = isBlockStart && (isWebVTT || times == nil || isNumber && !text.isEmpty)
             if CueList.hasTimes(line) {
                 try addBlock(times, text)
                 times = (line, lines.number)
                 text = []
                 isComment = false
-            } else if line.isEmpty || isComment || precedesTimes && (isNumber || isBlockStart && isWebVTT) {
+            } else if line.isEmpty || isComment {
                 continue
-            } else if isBlockStart, isNumber || isWebVTT || times == nil {
+            } else if isNumber || isOpening, lines.peek(skipsEmpty: isOpening).map(CueList.hasTimes) == true {
+                continue
+            } else if isOpening {
                 try addBlock(times, text)
                 times = (line, lines.number)
                 text = []
@@ -187,6 +187,14 @@ private struct LineReader {
     init(_ text: String) {
         rest = ArraySlice(
             String(text.unicodeScalars.filter { $0 != "\u{FEFF}" && $0 != "\0" && $0 != "\u{1A}" }).utf8)
+    }
+
+    /// The next line, which stays the next.
+    func peek(skipsEmpty: Bool) -> ArraySlice<UInt8>? {
+        var ahead = self
+        var line = ahead.next()
+        while skipsEmpty, line?.isEmpty == true { line = ahead.next() }
+        return line
     }
 
     mutating func next() -> ArraySlice<UInt8>? {

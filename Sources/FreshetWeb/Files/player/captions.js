@@ -187,8 +187,10 @@ export class Captions {
   }
 
   #drawText() {
-    const text = this.#chosen?.cues.findLast(({ time }) => time <= this.#video.currentTime + TOLERANCE)?.text ?? "";
-    if (!text) return setText(this.element, "");
+    const position = this.#video.currentTime;
+    const text = this.#chosen?.cues.findLast(({ time }) => time <= position + TOLERANCE)?.text ?? "";
+    // Before its first picture, the video is at zero.
+    if (!text || position === 0) return setText(this.element, "");
     if (this.element.textContent !== text) this.element.replaceChildren(html("span", {}, text));
   }
 }
