@@ -12,7 +12,7 @@ declare -A builds_of=(
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
     [recording]=release-build [recording-core]=release-build [protection]=release-build [protection-core]=release-build
-    [screens]=release-build [screens-core]=release-build
+    [screens]=release-build [screens-core]=release-build [subtitles]=release-build [subtitles-core]=release-build
     [fresh-seeds]=release-build [reload]=release-build [reload-core]=release-build [debian-build]=release-build
     [systemd]="release-build debian-build" [portable]="release-build debian-build"
     [untimed]="system-build release-build" [network]="system-build release-build"
@@ -164,6 +164,15 @@ step-screens() { scripts/ordinary-host Tests/System/Screens/screens.py "$release
 step-screens-core() {
     step-screens windows_have_the_title the_first_player_that_can_run_is_taken a_clip_is_shown_to_its_end
 }
+step-subtitles() {
+    local folder=Tests/System/Subtitles released name
+    released=$(scripts/test-releases --optimised --build "$(awk 'END { print $NF }' scripts/releases.txt)") &&
+        scripts/ordinary-host $folder/players.py "$release_program" "$released" || return
+    for name in sources controls peers released; do
+        unshare -Urnm $folder/pages.py "$release_program" $name "$released" || return
+    done
+}
+step-subtitles-core() { unshare -Urnm Tests/System/Subtitles/pages.py "$release_program" core; }
 step-recording() {
     local folder=Tests/System/Recording name
     $folder/power_cut.py "$release_program" 1 100 && $folder/retention.py "$release_program" 1 200 || return

@@ -10,6 +10,7 @@ import channel
 import decoding
 import group
 import repacking
+import subtitles
 import transport
 from comparison import Expectation, differences, remove_repetition
 from excuses import Excuses
@@ -122,6 +123,7 @@ class Checks:
         reading = self.read("group.ts")
         self.checksums = reading.checksums
         yield from self.compare("group", [reading], self.all_tracks, has_languages=True)
+        yield from self.of_subtitles("group", self.folder / "group.ts", reading)
         for sentence in buffer_model.faults(stream, self.buffer_limits()):
             yield "group", sentence
         health = json.loads((self.folder / "group.json").read_text().splitlines()[-1])["health"]
@@ -136,6 +138,12 @@ class Checks:
         if errors := [key for key, count in health.items() if count and key not in excused]:
             yield "group", f"it has health errors: {errors}"
 
+    def of_subtitles(self, name, path, reading):
+        if self.recipe.subtitle_count or self.recipe.subtitle_file:
+            tracks = subtitles.cues(self.recipe, self.path)
+            for sentence in subtitles.faults(path, reading.pictures, dict(self.source.pictures), tracks):
+                yield name, sentence
+
     def of_recordings(self, stem):
         for ending in group.CONTAINERS[1:]:
             name = f"{stem}-{ending}"
@@ -145,6 +153,8 @@ class Checks:
             if self.is_excused(name, "a recording moves its first keyframe"):
                 self.restore_first_time(next(part.pictures for part in parts if part.pictures))
             yield from self.compare(name, parts, self.all_tracks, has_languages=True, may_restart=restarts, **self.joined)
+            if name == "group-mkv" and len(parts) == 1:
+                yield from self.of_subtitles(name, paths[0], parts[0])
             videos = [path for path, part in zip(paths, parts, strict=True) if part.pictures]
             if not all(map(decoding.begins_with_keyframe, videos)):
                 yield name, "it begins with a picture that cannot be decoded"

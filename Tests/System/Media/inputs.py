@@ -43,6 +43,8 @@ MUXERS = {
 }
 # The first lines of both languages begin together, and later lines overlap.
 SUBTITLES = [[(3, 6)], [(3, 7), (4, 5), (5, 7)]]
+# Those of a file beside the input. The last one outlasts it.
+FILE_SUBTITLES = [(0, 1), (2, 4), (5, 40)]
 
 
 def ffmpeg(words, folder):
@@ -82,6 +84,10 @@ def selection(late, pause):
     return f"gte(t,{late})*(lt(t,{PAUSE_START})+gte(t,{PAUSE_START + pause}))"
 
 
+def subrip(lines):
+    return "".join(f"1\n00:00:{start:02},000 --> 00:00:{end:02},000\nGröße\n\n" for start, end in lines)
+
+
 def make(recipe, folder):
     """Writes the input into `folder`, and returns its path."""
     sources = []
@@ -118,8 +124,7 @@ def make(recipe, folder):
             f" -metadata:s:a:{index} language={sound.language}"
         )
     for index, lines in enumerate(SUBTITLES[: recipe.subtitle_count]):
-        text = "".join(f"1\n00:00:0{start},000 --> 00:00:0{end},000\nText\n\n" for start, end in lines)
-        (folder / f"{index}.srt").write_text(text)
+        (folder / f"{index}.srt").write_text(subrip(lines))
         sources.append(f"-i {index}.srt")
         options.append(f"-c:s:{index} {'mov_text' if recipe.container == 'mp4' else 'srt'}")
     if recipe.has_data and recipe.container == "mp4":
@@ -142,4 +147,9 @@ def make(recipe, folder):
     if recipe.has_data:
         for stream in folder.glob("*.ts"):
             stream.write_bytes(transport.add_private_data(stream.read_bytes()))
+    if recipe.subtitle_file:
+        ending, encoding = recipe.subtitle_file
+        (folder / "beside.srt").write_text(subrip(FILE_SUBTITLES))
+        ffmpeg(f"-i beside.srt converted.{ending}", folder)
+        path.with_suffix(f".fr.{ending}").write_text((folder / f"converted.{ending}").read_text(), encoding=encoding)
     return path

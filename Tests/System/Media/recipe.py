@@ -59,6 +59,8 @@ class Recipe:
     sample_rate: int = 0
     main_sound: int = 0
     subtitle_count: int = 0
+    # The ending and the encoding of a file of subtitles beside the input.
+    subtitle_file: tuple[str, str] | None = None
     has_data: bool = False
     offset: float = 0
     fragment: int = 0
@@ -111,7 +113,13 @@ def choose(seed):
     # These have random numbers of their own, so that the seeds that are named for a rare timing keep it.
     choose_bursts(recipe, random.Random(f"bursts {seed}"))
     choose_habits(recipe, random.Random(f"habits {seed}"))
+    choose_subtitle_file(recipe, random.Random(f"subtitles {seed}"))
     return recipe
+
+
+def choose_subtitle_file(recipe, chance):
+    if recipe.way == "file" and recipe.container not in TRANSPORT_STREAMS and chance.random() < 0.8:
+        recipe.subtitle_file = (chance.choice(["srt", "vtt", "ass"]), chance.choice(["utf-8", "utf-16", "cp1252"]))
 
 
 def choose_habits(recipe, chance):

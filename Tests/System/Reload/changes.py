@@ -141,6 +141,8 @@ CHANNEL = [
     Change("a.live", None, "on", source="server"),
     Change("a.loop", None, True, {"a.source": "short.ts"}),
     Change("a.streams", None, "v:0"),
+    Change("a.subtitles", None, "words.srt"),
+    Change("a.subtitles-burn", None, "de", ENCODED | {"a.subtitles": "words.srt"}),
     Change("a.user-agent", None, "tester", source="server"),
     Change("a.audio-rate", None, "32k", ENCODED),
     Change("a.renditions", None, "48p:40k"),

@@ -36,6 +36,7 @@ def make_files(program, folder):
     for name, seconds, codec in [("clip.mp4", 20, "libx264"), ("clip.ts", 20, "libx264"), ("short.ts", 0.4, "libx264"),
                                  ("mpeg2.ts", 20, "mpeg2video")]:
         run(f"{inputs} -t {seconds} -c:v {codec} -g 5 -bf 0 -b:v 600k -c:a aac {name}")
+    (folder / "words.srt").write_text("1\n00:00:00,000 --> 00:00:20,000\nWords\n")
     subject = "-subj /CN=test -addext subjectAltName=IP:127.0.0.1 -days 90"
     for name, token in zip(["first", "second"], TOKENS, strict=True):
         run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.pem -out {name}.crt "

@@ -18,8 +18,16 @@ Deno.test("a chunk is read field by field", () => {
     gatewayTime: 5,
     video: bytes("aabb"),
     audio: bytes("cc"),
+    captions: undefined,
     bytes: bytes(VECTOR),
   });
+});
+
+Deno.test("captions are read from a box in front of the media, and a damaged box has none", () => {
+  const message = (json, size = json.length + 12) =>
+    Uint8Array.from([...bytes(VECTOR).slice(0, 26), 0, 0, 0, 0, 0, 0, 0, size, ...new TextEncoder().encode(`freetext${json}moof`)]).buffer;
+  deepEqual(parseChunk(message('[{"id":"CC1"}]')).captions, [{ id: "CC1" }]);
+  for (const damaged of [message("[{"), message("[]", 200), message("[]", 4)]) equal(parseChunk(damaged).captions, undefined);
 });
 
 Deno.test("a flag marks the chunks of a replay", () => {

@@ -54,6 +54,27 @@ private final class Chunked {
         return zip(times, times.dropFirst()).map { $1 - $0 }
     }
 
+    @Test(arguments: [ChunkRemuxer.Transcoding.off, .all])
+    func `a film's text rides in a box that decoders skip, and each keyframe has it`(
+        transcoding: ChunkRemuxer.Transcoding
+    ) throws {
+        let film = try clips.show("a.mp4", seconds: 4, "-bf 0")
+        try clips.subrip("a.de.srt", (520, 2600, "\"Tag\" <3"))
+        let run = try Chunked(Bench().transportStream(.sending(film)), transcoding: transcoding).runs[0]
+        let pictures = run.chunks.filter { !$0.video.isEmpty }
+        func captions(_ chunk: MediaChunk) -> String {
+            guard chunk.video[4..<12].elementsEqual("freetext".utf8) else { return "" }
+            return String(
+                decoding: chunk.video[12..<Int(chunk.video[3]) | Int(chunk.video[2]) << 8], as: UTF8.self)
+        }
+        let cue = #"{"offset":-1480000,"text":"\"Tag\" <3"}"#
+        #expect(captions(pictures[50]).hasPrefix(#"[{"id":"258","language":"de","cues":["#))
+        #expect(captions(pictures[50]).hasSuffix(cue + "]}]"))
+        #expect(captions(pictures[75]).contains(#"{"offset":-400000,"text":""}"#))
+        #expect(pictures.count { !captions($0).isEmpty } <= 7)
+        #expect(try Probe.pictures([video(run)]).count == 100)
+    }
+
     @Test func `B-frames and AAC come out whole and in step, each frame before the next begins`() throws {
         let clip = try clips.show("in.ts", seconds: 4, "-x264-params bframes=2:b-adapt=0")
         let runs = try Chunked(try Clips.read(clip)).runs

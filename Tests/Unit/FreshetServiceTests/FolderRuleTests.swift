@@ -36,6 +36,17 @@ import Testing
         }
     }
 
+    @Test func `subtitles are a choice, or a file in the folders`() throws {
+        let named = try channel(
+            "source: 'a.mp4', subtitles: 'a.srt', transcode: 'all', 'subtitles-burn': 'de'", rule)
+        #expect(named.stagesText.contains("subtitles=" + rule.folders[0] + "a.srt"))
+        #expect(try channel("source: 'a.mp4', subtitles: 'off'", rule).stagesText.contains("subtitles=off"))
+        let error = #expect(throws: PipelineError.self) {
+            try channel("source: 'a.mp4', subtitles: 'link/a.srt'", rule)
+        }
+        #expect(error?.message.contains("must be a path in") == true)
+    }
+
     @Test(arguments: [
         "record: '../a.ts'", "record: 'new/../../a.ts'", "record: 'ROOT/a.ts'", "record: 'ROOT/inner/a.ts'",
         "record: 'link/a.ts'", "record: 'dangling'", "record: '.%Z./a.ts'",

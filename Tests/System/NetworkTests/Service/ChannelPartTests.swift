@@ -29,6 +29,7 @@ struct ChannelPartTests {
             [
                 ["timeout": "20"], ["filter": "'exec command=cat'"], ["transcode": "'all'"],
                 ["video-rate": "'200k'", "audio-rate": "'64k'", "size": "'64p'"],
+                ["subtitles": "'off'", "subtitles-burn": "'de'"],
             ]
         ),
         .group: (

@@ -13,6 +13,8 @@ struct MadeVideo {
     var lead: Int64 = 100 * 27_000
     var audioType: UInt8 = 0x0F
     var hasVideo = true
+    /// The size of a DVB subtitle on PID 258, which comes every two seconds.
+    var subtitleByteCount = 0
     /// The video has only its PCRs.
     var isPaused = false
     var programCount = 1
@@ -41,6 +43,9 @@ struct MadeVideo {
         }
         addPES(pid: 257, 300, at: time + lead, reference: hasVideo ? nil : reference, isKeyframe: false)
         addPES(pid: 257, 300, at: time + lead + MadeVideo.frameTicks / 2, reference: nil, isKeyframe: false)
+        if subtitleByteCount > 0, frameCount % 50 == 25 {
+            addPES(pid: 258, subtitleByteCount, at: time + lead, reference: nil, isKeyframe: false)
+        }
         time += MadeVideo.frameTicks
         frameCount += 1
     }
@@ -52,8 +57,9 @@ struct MadeVideo {
         let programs = (0..<UInt8(programCount)).flatMap { [0, $0 + 1, 0xF0, $0] as [UInt8] }
         addSection(pid: 0, table: 0, programs)
         let video: [UInt8] = hasVideo ? [0x1B, 0xE1, 0, 0xF0, 0] : []
-        addSection(
-            pid: 0x1000, table: 2, [0xE1, hasVideo ? 0 : 1, 0xF0, 0] + video + [audioType, 0xE1, 1, 0xF0, 0])
+        let subtitles: [UInt8] = subtitleByteCount > 0 ? [6, 0xE1, 2, 0xF0, 2, 0x59, 0] : []
+        let streams = video + [audioType, 0xE1, 1, 0xF0, 0] + subtitles
+        addSection(pid: 0x1000, table: 2, [0xE1, hasVideo ? 0 : 1, 0xF0, 0] + streams)
     }
 
     private mutating func addSection(pid: UInt16, table: UInt8, _ body: [UInt8]) {

@@ -134,6 +134,16 @@ private func lecture(seconds: Int = 12, _ adjust: (inout MadeVideo) -> Void = { 
         #expect(smoothed.delays.allSatisfy { abs($0 - smoothed.delays[0]) < 0.001 })
     }
 
+    @Test func `the pictures of subtitles are spread like frames, and come in time`() throws {
+        var video = MadeVideo()
+        video.subtitleByteCount = 40_000
+        video.add(seconds: 12, keyframe: 3500, other: 3500)
+        let smoothed = try Smoothed(video)
+        smoothed.expectValid(lead: 840)
+        #expect(smoothed.peak() < 1.7 && smoothed.decoded.leads(258).lowerBound >= 0)
+        #expect(smoothed.decoded.payloads(258) == smoothed.input.payloads(258))
+    }
+
     @Test(arguments: 1...24 as ClosedRange<UInt64>)
     func `any frame sizes and any window give a valid stream of the same frames`(seed: UInt64) throws {
         var random = PRNG(seed: seed)
