@@ -1,6 +1,7 @@
 /// Gives each track of a program a PID, which the track keeps through pauses, reconnections and backups.
 ///
-/// A PID also keeps its codec, because some receivers do not notice another one on it. That of subtitles keeps its language.
+/// A PID also keeps its codec, because some receivers do not notice another one on it. A PID of subtitles also keeps
+/// its language.
 struct TrackPIDs {
     private static let first: Int32 = 0x100
 

@@ -10,7 +10,8 @@ import FreshetWire
 final class TransportStreamReader {
     /// Which streams are read, and for whom.
     enum Purpose {
-        /// The first video and the audio of the main program, without damaged frames. If it `hasSubtitles`, also its DVB subtitles and teletext.
+        /// The first video and the audio of the main program, without damaged frames. With `hasSubtitles`, its DVB
+        /// subtitles and teletext are read too.
         case live(hasSubtitles: Bool)
         /// All frames of the selected streams, in the order of their times if it `interleaves`.
         case whole(StreamSelection, interleaves: Bool = false)

@@ -1,7 +1,8 @@
 import FreshetCore
 import FreshetWire
 
-/// The packets that smoothing moves: those of the video; and PAT, PMT and subtitles, which keep their position between its frames.
+/// The packets that smoothing moves: those of the video; and PAT, PMT and subtitles, which keep their position
+/// between its frames.
 ///
 /// Video is held as the bytes of its PES packets and is cut into TS packets again. So a PCR can go into any of them, and
 /// needs no packet of its own. In the packets that it gives, the continuity counter is the `step` from the last one.

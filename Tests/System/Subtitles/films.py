@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).parent.parent / "Media"))
-import transport  # noqa: E402
+import transport  # type: ignore[import]  # noqa: E402
 
 RATE = 25
 SECONDS = 12

@@ -29,9 +29,11 @@ ENGLISH = films.ENGLISH
 # The page's text follows the video's clock, which a busy browser updates later than it paints.
 TOLERANCE = 5
 # Notes the text beside each picture that the probe reads.
-SAMPLING = """window.probe && document.querySelector("video") && (probe.frames = [], probe.interval = 60, probe.frames.push =
-  ([number, shown]) => Array.prototype.push.call(probe.frames, [number, shown, document.querySelector(".captions")?.textContent]))"""
-STATE = """((button, menu) => [button.hidden, button.ariaPressed, menu.selectedOptions[0].text, [...menu.options].map((each) => each.text)])
+SAMPLING = """window.probe && document.querySelector("video") && (probe.frames = [], probe.interval = 60,
+  probe.frames.push = ([number, shown]) =>
+    Array.prototype.push.call(probe.frames, [number, shown, document.querySelector(".captions")?.textContent]))"""
+STATE = """((button, menu) =>
+  [button.hidden, button.ariaPressed, menu.selectedOptions[0].text, [...menu.options].map((each) => each.text)])
   (document.querySelector(".cc"), document.querySelector(".language"))"""
 IS_ABOVE_BAR = """((text, bar) => text && text.getBoundingClientRect().bottom <= bar.getBoundingClientRect().top + 1)
   (document.querySelector(".captions span"), document.querySelector(".bar"))"""
@@ -79,18 +81,18 @@ def sources(company, browsers=BROWSERS):
     company.serve({"channels": channels})
     company.start(["send", film(company), "--loop", "--to", "rtp://127.0.0.1:5004"])
     cases = {
-        "chromium": [("show/?captions=ger", FILM_GERMAN), ("embedded/?captions=cc1", ENGLISH), ("teletext/?captions=de", GERMAN)],
-        "firefox": [("show/?captions=en", ENGLISH), ("embedded/?captions=CC4", GERMAN), ("teletext/?captions=eng", ENGLISH)],
+        "chromium": [("show", "ger", FILM_GERMAN), ("embedded", "cc1", ENGLISH), ("teletext", "de", GERMAN)],
+        "firefox": [("show", "en", ENGLISH), ("embedded", "CC4", GERMAN), ("teletext", "eng", ENGLISH)],
     }
     for name in browsers:
         # Firefox has one window, and Chromium watches all at once.
         batches = [cases[name]] if name == "chromium" else [[case] for case in cases[name]]
         pages = [company.window("a1", name) for _ in batches[0]]
         for batch in batches:
-            for page, (path, _) in zip(pages, batch, strict=True):
-                begin(company, page, "/" + path)
-            for page, (path, cues) in zip(pages, batch, strict=True):
-                expect_pass(company, page, cues, f"{name} on {path}")
+            for page, (channel, choice, _) in zip(pages, batch, strict=True):
+                begin(company, page, f"/{channel}/?captions={choice}")
+            for page, (channel, choice, cues) in zip(pages, batch, strict=True):
+                expect_pass(company, page, cues, f"{name} on {channel} in {choice}")
                 assert page.evaluate("document.querySelectorAll('img, .captions span *').length") == 0
         company.browsers["a1", name].close()
     declared = re.findall(r'TYPE=CLOSED-CAPTIONS.*INSTREAM-ID="(\w+)"', playlist := company.get("/embedded/master.m3u8"))
@@ -142,7 +144,8 @@ def controls(company):
 
 def peers(company):
     """Pages that join within a cue, and then get it from peers; and replays from the recording."""
-    company.serve({"sites": SITES, "channels": {"show": {"source": film(company), "loop": True, "peers": True, "rewind": "1h"}}})
+    show = {"source": film(company), "loop": True, "peers": True, "rewind": "1h"}
+    company.serve({"sites": SITES, "channels": {"show": show}})
     pages = [company.open(host, name, "?captions=de") for host, name in (("a1", "chromium"), ("b1", "firefox"))]
     pages.append(company.open("a1", query="?captions=de"))
     fed_by_peers(company, pages)
@@ -191,7 +194,8 @@ def released(company):
         expect_playing(page, f"{name} at the released gateway")
         page.select().open(f"{GATEWAY}/assets/viewer-0.css")
         company.wait("the origin", lambda page=page: page.evaluate("location.pathname.endsWith('.css')"))
-        page.evaluate(f"(() => {{ history.replaceState(null, '', '/show/'); document.body.replaceChildren();\n{script}\n}})()")
+        emptying = "history.replaceState(null, '', '/show/'); document.body.replaceChildren();"
+        page.evaluate(f"(() => {{ {emptying}\n{script}\n}})()")
         expect_playing(page, f"the released script in {name}")
         company.browsers["b1", name].close()
 

@@ -100,7 +100,7 @@ def send(lab, options=""):
 
 def expect_recording(lab, name):
     for language, cues in ("ger", GERMAN), ("eng", ENGLISH):
-        # Matroska stores a subtitle behind B-frames that are shown after it, which FFmpeg gets right only from a second input.
+        # Matroska stores a subtitle behind B-frames that are shown after it. FFmpeg then needs a second input.
         count = 2 if name.endswith(".mkv") else 1
         words = f"ffmpeg -v fatal {f'-i {name} ' * count} {OVERLAY.format(count - 1, language)} -".split()
         looks = films.passes([look(picture) for picture in of_ffmpeg(words, lab.folder)])[1]

@@ -48,9 +48,7 @@ import Testing
         #expect(
             sent.lines[0].prefix(3) == ["480 One", "2520", "3000 Two"]
                 && (4000..<4050).contains(sent.changes[0][3].time), "\(sent.lines)")
-        #expect(
-            sent.languages == ["eng"]
-                && sent.notices == [])
+        #expect(sent.languages == ["eng"] && sent.notices == [])
         let picture = try #require(sent.changes.first?.first?.picture)
         #expect(picture.width == 160 && picture.height == 120 && picture.bitmaps.allSatisfy { $0.y > 90 })
         options.start = .milliseconds(2200)
@@ -64,13 +62,16 @@ import Testing
     func `bitmaps keep their place and times, and get no text`(codec: String) throws {
         var options = MediaInput.Options.sending(try film("a.mkv", with: bitmaps(), codec: codec))
         let sent = try SentSubtitles(options, in: clips)
-        #expect(sent.lines == [["500 #", "2500"]] && sent.changes[0].allSatisfy { $0.text == nil })
+        // A DVD states durations in units of 11 ms.
+        let end = codec == "dvdsub" ? 2490 : 2500
+        #expect(sent.lines == [["500 #", "\(end)"]])
+        #expect(sent.changes[0].allSatisfy { $0.text == nil })
         let picture = try #require(sent.changes.first?.first?.picture)
         let bitmap = try #require(picture.bitmaps.first)
         #expect(picture.width == 1920 && bitmap.x + bitmap.width == 1920 && bitmap.y + bitmap.height <= 1080)
         #expect((2...16).contains(Set(bitmap.pixels).count))
         options.start = .seconds(2)
-        #expect(try SentSubtitles(options, in: clips).lines == [["0 #", "500"]])
+        #expect(try SentSubtitles(options, in: clips).lines == [["0 #", "\(end - 2000)"]])
     }
 
     @Test func `a file begins at the start, ends with the duration, and comes before the film's own track`()
