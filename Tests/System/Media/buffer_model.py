@@ -30,6 +30,8 @@ AUDIO_BUFFERS = {"stereo": 3584, "surround": 8976, "ac3": 5696, "dts": 9088}
 MULTIPLEX_BUFFER = 10000
 # The share of the time for which a buffer may hold more: the packets between two PCRs are only about evenly spread.
 OVERFLOW_LIMIT = 0.03
+# ETSI EN 300 743 §7.1.
+SUBTITLE_START = b"\x20\x00\x0f"
 
 
 @dataclasses.dataclass
@@ -44,6 +46,7 @@ class Frame:
     # The index of each packet, with the size of its payload; and the size of the decoder's buffer, if the frame shows it.
     pieces: list[tuple[int, int]] = dataclasses.field(default_factory=list)
     buffer_size: int | None = None
+    is_subtitle: bool = False
 
 
 def buffer_size(pes):
@@ -59,7 +62,7 @@ def buffer_size(pes):
 
 
 class Arrivals:
-    """When the frames of a transport stream arrive. The sweep has no timed data, so what is not video is audio."""
+    """When the frames of a transport stream arrive. The sweep has no timed data but DVB subtitles."""
 
     def __init__(self, stream):
         # The packet's index and the time of each PCR.
@@ -93,13 +96,15 @@ class Arrivals:
         if (due := transport.decoding_time(packet)) is not None:
             self.tracks.setdefault(pid, []).append(Frame(payload[3] >> 4 == 14, self.seconds(due), index))
             self.tracks[pid][-1].buffer_size = buffer_size(payload)
+            self.tracks[pid][-1].is_subtitle = payload[3] == 0xBD and payload[9 + payload[8] :].startswith(SUBTITLE_START)
         if payload and pid in self.tracks:
             self.tracks[pid][-1].last = index
             self.tracks[pid][-1].size += PACKET_SIZE
             self.tracks[pid][-1].pieces.append((index, len(payload)))
 
-    def frames(self, is_video):
-        return [frame for track in self.tracks.values() for frame in track if frame.is_video == is_video]
+    def frames(self, is_video, is_subtitle=False):
+        frames = itertools.chain(*self.tracks.values())
+        return [frame for frame in frames if (frame.is_video, frame.is_subtitle) == (is_video, is_subtitle)]
 
     def time(self, index, tail=0):
         """When the packet at `index` begins. Those after the last PCR are taken to come `tail` after it."""
@@ -112,9 +117,9 @@ class Arrivals:
         start, end = self.clock_times[after - 1 : after + 1]
         return start + (end - start) * (index - first) / (last - first)
 
-    def delays(self, is_video):
+    def delays(self, is_video, is_subtitle=False):
         """By how much each late frame is late."""
-        delays = [self.time(frame.last + 1) - frame.due for frame in self.frames(is_video)]
+        delays = [self.time(frame.last + 1) - frame.due for frame in self.frames(is_video, is_subtitle)]
         return [delay for delay in delays if delay > ROUNDING]
 
     def longest_lead(self, is_video):
@@ -179,6 +184,8 @@ def faults(stream, limits):
             yield f"{len(delays)} PES packets of {kind} are late, by up to {1000 * max(delays):.1f} ms"
         if (lead := arrivals.longest_lead(kind == "video")) > lead_limit + CLOCK_INTERVAL + ROUNDING:
             yield f"{kind} is too early: it leads by {1000 * lead:.0f} ms, and the limit is {1000 * lead_limit:.0f} ms"
+    if (delays := arrivals.delays(is_video=False, is_subtitle=True)) and not limits.may_video_be_late:
+        yield f"{len(delays)} subtitles are late, by up to {1000 * max(delays):.1f} ms"
     # A live source's frames cannot wait, and a PES packet of another muxer may be larger than any buffer.
     if limits.is_remuxed and limits.window < math.inf:
         yield from overflows(arrivals)
@@ -203,7 +210,10 @@ def overflows(arrivals):
 
 def burst_faults(arrivals, window):
     audio_window = AUDIO_LEAD_LIMIT - MUX_DELAY
-    bound = sum(lowest_peak(track, window if track[0].is_video else audio_window) for track in arrivals.tracks.values())
+    bound = sum(
+        lowest_peak(track, window if track[0].is_video or track[0].is_subtitle else audio_window)
+        for track in arrivals.tracks.values()
+    )
     peak, time = arrivals.peak()
     if peak > PEAK_FACTOR * bound + SPARE_PACKET_COUNT * PACKET_SIZE / PEAK_SPAN:
         yield f"it has a burst of {peak / 125:.0f} kbit/s after {time:.2f} s, but its frames need {bound / 125:.0f} kbit/s"

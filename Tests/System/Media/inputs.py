@@ -138,7 +138,11 @@ def make(recipe, folder):
         folder,
     )
     if recipe.trim:
-        ffmpeg(f"-ss {recipe.trim} -i {name} -map 0 -dn -c copy {muxer} trimmed.mp4", folder)
+        # FFmpeg's cut would move the first cue to the start, but store it seconds later. So the cues are added again.
+        cues = range(recipe.subtitle_count)
+        files = "".join(f" -i {index}.srt" for index in cues)
+        maps = "-map 0 -map -0:s?" + "".join(f" -map {index + 1}" for index in cues)
+        ffmpeg(f"-ss {recipe.trim} -i {name}{files} {maps} -dn -c copy -c:s mov_text {muxer} trimmed.mp4", folder)
         name = "trimmed.mp4"
     path = folder / name
     if recipe.sound_lag:
