@@ -10,6 +10,7 @@ MOVED = "relay lists and checks the options that it shares with its tree later t
 # A pattern for the subject, one for an entry of its help that has come (+) or gone (-), and the reason.
 HELP = [
     (".*", r"\+ --dry-run ", "--dry-run is new"),
+    (".*", r"\+ --subtitles(-burn)? ", "the options for subtitles are new"),
     (r"watch|.*(watch|play)\.json5", r". --(play|player|fullscreen|tile|delay) ", "screens are in step"),
     ("watch", r". (DURATION |freshet .* --tile )", "screens are in step"),
     ("pipelines/watch.json5", r"- --(latency|ts-packets) ", "the options for screens take lines of this short help"),
@@ -32,6 +33,9 @@ def in_help(subject, line):
 
 
 def in_case(case, old, new):
+    if (plain := re.sub(r" +subtitles=auto", "", new.output)) != new.output:
+        new = dataclasses.replace(new, output=plain)
+        return "a film's subtitles are sent" if old == new else in_case(case, old, new)
     former = re.sub(PLAYER, FORMER_PLAYER, new.output)
     former = re.sub(r"(exec-sink .*?) +restart=true", r"\1", former)
     former = re.sub(r" +early=200ms", "", former)

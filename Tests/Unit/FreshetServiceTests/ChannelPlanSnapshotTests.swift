@@ -49,7 +49,7 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
                 let texts = stage.argumentTexts.filter { $0.name == parameter.name }.map(\.text)
                 return texts.isEmpty ? [parameter.defaultText ?? ""] : texts
             }
-            let later = ["batch-max", "program", "fill-tracks"]
+            let later = ["batch-max", "program", "fill-tracks", "subtitles"]
             for parameter in stage.kind.descriptor.parameters where !later.contains(parameter.name) {
                 #expect(
                     value(parameter, of: stage) == value(parameter, of: former),
@@ -68,8 +68,14 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
         ("channel { source: 'rtp://239.77.1.1:5004', transcode: 'all', title: 'A' }", "program", ["A"]),
         ("send input=a.m3u to=rtp://239.77.1.1:5004 transcode=off", "fill-tracks", ["false"]),
         ("channel { source: 'a.m3u', transcode: 'off' }", "fill-tracks", ["false"]),
+        ("send input=a.mp4 to=rtp://239.77.1.1:5004", "subtitles", ["auto"]),
+        ("channel { source: 'a.mp4', subtitles: 'b.srt' }", "subtitles", ["b.srt"]),
+        ("channel { source: 'a.mp4', transcode: 'all', 'subtitles-burn': 'de' }", "subtitles-burn", ["de"]),
+        ("record source=a.mkv output=b.mkv", "subtitles", []),
     ])
-    func `a title, and transcode off, reach their stages`(line: String, name: String, expected: [String])
+    func `a title, transcode off and subtitles reach their stages`(
+        line: String, name: String, expected: [String]
+    )
         throws
     {
         let texts = try stages(of: line).flattened.flatMap(\.argumentTexts).filter { $0.name == name }.map(
