@@ -127,6 +127,7 @@ final class InputOpener {
         openNextSegment: SegmentChain.Opener?
     ) throws(StageError) -> OpenedInput {
         var options = options
+        options.isListed = roots.count > 1 || member.location != roots.first?.location
         switch options.subtitles {
         case .off: break
         case .auto: options.subtitleFiles = subtitleFinder.files(beside: member.location)
@@ -147,9 +148,7 @@ final class InputOpener {
                     reader, files: files, startMicroseconds: start, rule: options.fileRule,
                     isStrict: !isRepeating))
         case .stream:
-            report(
-                "\(member.location) passes bit for bit, without \(first.path); give that as --subtitles to send it"
-            )
+            report("\(member.location) is MPEG-TS, so \(first.path) is sent only if --subtitles names it")
         case .list, .picture: if first.isNamed { throw InputOpener.subtitlesNeedOneFilm }
         case .pastEnd: break
         }

@@ -53,6 +53,8 @@ public struct MediaInput: ~Copyable {
         package var subtitles = SubtitleChoice.off
         /// The subtitle files of the one film that is being opened.
         var subtitleFiles: [SubtitleFile] = []
+        /// True when that film is an entry of a list or a folder.
+        var isListed = false
         /// A notice about what a folder leaves out names so many files.
         var namedFileLimit = 10
         /// Is told which entry is read.
@@ -72,6 +74,7 @@ public struct MediaInput: ~Copyable {
         var selection: StreamSelection {
             var selection = StreamSelection(streams)
             selection.files = subtitleFiles
+            selection.mayLackSubtitles = isListed
             return selection
         }
 

@@ -140,6 +140,11 @@ final class MediaMuxer {
             * 1_000_000
         zeroMicroseconds = zero
         ffmpeg.move(sample.packet, in: base, by: -zero, .microseconds)
+        // Readers of Matroska take no negative time for a subtitle, which may begin with the audio's priming.
+        if program == nil, stream.track.kind == AVMEDIA_TYPE_SUBTITLE, sample.packet.pointee.pts < 0 {
+            sample.packet.pointee.pts = 0
+            sample.packet.pointee.dts = 0
+        }
         if sample.isHidden, stream.track.isVideo {
             report(
                 "pictures that the input's edit list hides are copied, since others need them; --transcode all removes them"

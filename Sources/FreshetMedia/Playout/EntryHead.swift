@@ -19,7 +19,8 @@ struct EntryHead {
         var failure: StageError?
         do { try EntryHead.read(reader, into: &events) } catch { failure = error }
         guard let format = events.lazy.compactMap(\.format).first, events.contains(where: \.isFrame) else {
-            throw failure ?? .failure("\(location) has no video and no audio")
+            let hint = SubtitleFile.isOne(location) ? ", and belongs in --subtitles" : ""
+            throw failure ?? .failure("\(location) has no video and no audio\(hint)")
         }
         self.events = events
         self.format = format

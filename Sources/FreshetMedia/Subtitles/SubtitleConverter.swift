@@ -152,6 +152,8 @@ final class SubtitleConverter: FrameReader {
         let placement = timeline.locate(frame.sample)
         let shown = frame.shownTime + placement.shift
         let last = clock ?? placement.decode
+        // A film may state a start that is before its first frame.
+        if clock == nil { for slot in slots.all { slot.schedule.skip(to: last) } }
         let isAfterGap = placement.decode > last + SubtitleConverter.longestGap
         try send(upTo: isAfterGap ? last + SubtitleConverter.longestGap : placement.decode)
         clock = max(last, placement.decode)

@@ -11,6 +11,8 @@ struct StreamSelection {
 
     /// The film's subtitle files, which count as streams behind its own.
     var files: [SubtitleFile] = []
+    /// True for an entry of a list, which plays also without the subtitles that are selected.
+    var mayLackSubtitles = false
     private let specifiers: [String]
     private let picksBest: Bool
 
@@ -25,6 +27,7 @@ struct StreamSelection {
         _ ffmpeg: FFmpeg, of context: Context, name: String
     ) throws(StageError) -> (selected: [Int], notice: String?) {
         let all = 0..<Int(context.pointee.nb_streams)
+        var notice: String?
         for specifier in specifiers {
             let matches = all.map {
                 ffmpeg.calls.avformat_match_stream_specifier(context, context.pointee.streams[$0], specifier)
@@ -38,6 +41,10 @@ struct StreamSelection {
             {
                 continue
             }
+            if mayLackSubtitles, specifier.split(separator: ":").first == "s" {
+                notice = "\(name) has no stream '\(specifier)', and plays without these subtitles"
+                continue
+            }
             let programs = InputProgram.all(of: context, ffmpeg).map { String($0.id) }
             let has =
                 specifier.hasPrefix("p:") && !programs.isEmpty
@@ -46,7 +53,7 @@ struct StreamSelection {
         }
         let selected = all.filter { matches(stream: $0, of: context, ffmpeg) }
         guard picksBest, let best = Renditions.best(among: selected, of: context, ffmpeg) else {
-            return (selected, nil)
+            return (selected, notice)
         }
         return (best.streams, "\(name) \(best.notice)")
     }

@@ -35,6 +35,11 @@ import Testing
         #expect(decoded.text == text && decoded.notice?.hasPrefix("does not say its encoding") == true)
     }
 
+    @Test func `Chinese that is too short for a guess is read as Chinese`() throws {
+        let bytes = try encoded("你好世界", as: "GBK")
+        #expect(SubtitleCharset.decode(bytes, language: Language(stated: "zh")).text == "你好世界")
+    }
+
     @Test func `UTF-8 that is cut short stays UTF-8`() {
         let decoded = SubtitleCharset.decode(
             Array("Привет, мир".utf8.dropLast()), language: Language(stated: "ru"))

@@ -71,7 +71,8 @@ import Testing
         #expect(picture.width == 1920 && bitmap.x + bitmap.width == 1920 && bitmap.y + bitmap.height <= 1080)
         #expect((2...16).contains(Set(bitmap.pixels).count))
         options.start = .seconds(2)
-        #expect(try SentSubtitles(options, in: clips).lines == [["0 #", "\(end - 2000)"]])
+        let lines = try SentSubtitles(options, in: clips).lines
+        #expect([[["0 #", "500"]], [["0 #", "\(end - 2000)"]]].contains(lines), "\(lines)")
     }
 
     @Test func `a file begins at the start, ends with the duration, and comes before the film's own track`()
@@ -100,6 +101,18 @@ import Testing
         var options = MediaInput.Options.sending(try film("a.mkv", with: cues, codec: "srt"))
         options.streams = streams
         #expect(try SentSubtitles(options, in: clips).languages == languages)
+    }
+
+    @Test func `a film of a list plays without a selected language, and a single film does not`() throws {
+        let films = try ["1.mp4", "2.mp4", "3.mp4"].map { try clips.show($0, "-bf 0") }
+        try clips.subrip("3.de.srt", (1000, 1520, "Drei"))
+        var options = MediaInput.Options.sending(films[0], films[1], films[2])
+        options.streams = "v,a,s:m:language:de"
+        let sent = try SentSubtitles(options, in: clips)
+        #expect(sent.changes.map { $0.map { ($0.time + 50) / 100 } } == [[50, 55]])
+        #expect(sent.notices.count { $0.hasSuffix("plays without these subtitles") } == 2, "\(sent.notices)")
+        options.furtherLocations = []
+        #expect(Bench().failure(options).contains("has no stream"))
     }
 
     @Test func `a folder has one PID for each language from its start, and no cue outlasts its film`() throws

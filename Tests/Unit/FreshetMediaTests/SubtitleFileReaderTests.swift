@@ -139,6 +139,7 @@ import Testing
             FileManager.default.createFile(atPath: large, contents: nil) && truncate(large, 1 << 34) == 0)
         #expect(Bench().failure(.sending(film, subtitles: .file(large))).hasSuffix("the limit is 16 MB"))
         #expect(Bench().failure(.sending(film, subtitles: .file(clips.path("x")))).hasPrefix("cannot open"))
+        #expect(Bench().failure(.sending(film, subtitles: .file("de"))).contains("s:m:language:ger"))
         for options in [
             .sending(film, film, subtitles: .file(named)), .sending(clips.folder, subtitles: .file(named)),
         ]
@@ -156,7 +157,7 @@ import Testing
         #expect(try Clips.read(sent.path) == Clips.read(stream))
         #expect(
             sent.notices == [
-                "show.ts passes bit for bit, without show.srt; give that as --subtitles to send it"
+                "show.ts is MPEG-TS, so show.srt is sent only if --subtitles names it"
             ])
         #expect(
             try SentSubtitles(.sending(stream, subtitles: .file(path)), in: clips).lines == [

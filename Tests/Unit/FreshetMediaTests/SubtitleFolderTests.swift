@@ -21,4 +21,11 @@ import Testing
                 ])
         #expect(folder.files(of: "a.2.mkv", prefix: "").map(\.language.code) == ["ita"])
     }
+
+    @Test(arguments: ["a_de.srt", "a-ger.forced.srt", "a - German.srt", "a German.srt", "a.de-DE.srt"])
+    func `a language may follow other separators, and another word may not`(name: String) {
+        let folder = SubtitleFolder(names: [name, "a.mp4", "a_2.srt", "a - sequel.de.srt"])
+        #expect(folder.files(of: "a.mp4", prefix: "").map(\.language.code) == ["ger"])
+        #expect(folder.names == [name])
+    }
 }

@@ -4,7 +4,7 @@ import Glibc
 
 /// Decodes the text of a subtitle file, which does not say how it is encoded.
 enum SubtitleCharset {
-    /// The code pages that Windows has for each language. Serbian and Chinese have several, and are left to uchardet.
+    /// The code pages that Windows has for each language. Serbian and Chinese have several, and uchardet chooses.
     private static let codePages = [
         "Windows-1250": "bs cs hr hu pl ro sk sl sq", "Windows-1251": "be bg kk mk mn ru uk",
         "Windows-1252": "af ca da de en es eu fi fr ga gl id is it ms nb nl nn no pt sv",
@@ -40,7 +40,8 @@ enum SubtitleCharset {
         var answer = [CChar](repeating: 0, count: 512)
         let isLoaded = cuchardet_guess(bytes, min(bytes.count, sampleByteCount), &answer, answer.count) == 0
         let found = String(terminated: answer)
-        let guess = supersets[found] ?? found.replacing("WINDOWS", with: "Windows")
+        var guess = supersets[found] ?? found.replacing("WINDOWS", with: "Windows")
+        if language.shortCode == "zh", guess != "CP950" { guess = "GB18030" }
         let text = isLoaded && !guess.isEmpty ? convert(bytes, from: guess) : nil
         let notice =
             "does not say its encoding, and is read as \(text == nil ? "Windows-1252" : guess); \(advice)"

@@ -43,6 +43,12 @@ struct SubtitleFile {
     /// The file's bytes, if `rule` allows it and it is within the limit.
     func read(rule: FileRule) throws(StageError) -> [UInt8] {
         try rule.check(path, for: .input)
+        // That of watch takes a language.
+        if !FileBytes.exists(path), path.allSatisfy(\.isLetter), let language = Language(known: path) {
+            throw .failure(
+                "--subtitles takes auto, off or a file, and there is no file \(path); "
+                    + "--streams v,a,s:m:language:\(language.code) sends one language")
+        }
         if FileBytes.exists(path), !MediaInput.isFile(path) { throw .failure("\(path) is no regular file") }
         guard
             let bytes = try FileBytes(path: path == "-" ? "./-" : path).readAll(upTo: SubtitleFile.byteLimit)

@@ -4,7 +4,8 @@ import Glibc
 /// Which subtitle files of a folder belong to which film.
 ///
 /// A file belongs to the longest name that its own begins with, up to a dot: `a.2.de.srt` goes with `a.2.mp4` and not with
-/// `a.mp4`. A film's name counts with and without its extension, and letter case does not matter.
+/// `a.mp4`. A language may also follow a space, a hyphen or an underscore. A film's name counts with and without its
+/// extension, and letter case does not matter.
 struct SubtitleFolder {
     /// The names of the subtitle files that have a film.
     private(set) var names: Set<String> = []
@@ -19,9 +20,8 @@ struct SubtitleFolder {
         for name in subtitles {
             var key = name.lowercased()[...]
             var labels: [Substring] = []
-            while let dot = key.lastIndex(of: "."), !films.contains(key) {
-                labels.insert(key[dot...].dropFirst(), at: 0)
-                key = key[..<dot]
+            while !films.contains(key), let label = SubtitleFolder.removeLabel(from: &key) {
+                labels.insert(label, at: 0)
             }
             guard films.contains(key) else { continue }
             files[key, default: []].append((name, labels.dropLast()))
@@ -33,6 +33,18 @@ struct SubtitleFolder {
     func files(of name: String, prefix: String) -> [SubtitleFile] {
         SubtitleFolder.keys(of: name).flatMap { files[$0] ?? [] }
             .map { SubtitleFile(path: prefix + $0.name, labels: $0.labels) }
+    }
+
+    /// Removes the last label from `name`, and returns it.
+    private static func removeLabel(from name: inout Substring) -> Substring? {
+        let separator = name.lastIndex(where: "._- ".contains)
+        let isLanguage = separator.map { Language(known: String(name[$0...].dropFirst())) != nil } ?? false
+        guard let start = isLanguage ? separator : name.lastIndex(of: ".") else { return nil }
+        let label = name[start...].dropFirst()
+        let isDot = name[start] == "."
+        name = name[..<start]
+        if !isDot, name.hasSuffix(" -") { name.removeLast(2) }
+        return label
     }
 
     private static func keys(of name: String) -> [Substring] {
