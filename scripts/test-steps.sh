@@ -52,8 +52,9 @@ fault_seeds+=(36929 30146 82469 85364 86235 85041 88831 83621 68499)
 office_seeds=(15 109 118 414 785 856 662 745 550 341 253 169 680)
 # These have rare timing: pauses within a fragment, lagging audio, and changes between two keyframes.
 # In seed 9108, HEVC is joined at a CRA picture. Seed 9267 begins with a burst of audio. The lists of 11022 and 11161
-# have audio that is ahead at a join, and an entry whose first picture is shown last.
-media_seeds=(101 239 244 251 267 282 421 444 695 967 9108 9267 11022 11161)
+# have audio that is ahead at a join, and an entry whose first picture is shown last. Seed 27007013 has subtitles in a
+# pause, and the list of 27007077 stops between two B-frames.
+media_seeds=(101 239 244 251 267 282 421 444 695 967 9108 9267 11022 11161 27007013 27007077)
 
 release_program=$PWD/.build/release/freshet
 test_program=(.build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing)

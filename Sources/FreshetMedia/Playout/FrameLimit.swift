@@ -77,7 +77,8 @@ final class FrameLimit: FrameReader {
         var isOver = shown + frame.duration / 2 >= end
         if frame.track.isVideo {
             let last = latest[frame.stream] ?? (.min, shown)
-            isOver = placement.decode >= limit || shown > last.shown && last.end >= limit
+            let isBFrame = shown < last.shown
+            isOver = !isBFrame && placement.decode >= limit || shown > last.shown && last.end >= limit
             if shown > last.shown { latest[frame.stream] = (shown, shown + frame.duration) }
         }
         if isOver { running.remove(frame.stream) }

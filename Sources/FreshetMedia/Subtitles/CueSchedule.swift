@@ -88,13 +88,14 @@ struct CueSchedule<Content> {
     /// Nothing more is sent for a time before `time`.
     mutating func skip(to time: Int64) { floor = max(floor, time) }
 
-    /// The next update up to `limit`. Its size must then be given to ``noteSent(_:at:hasPicture:)``.
-    mutating func next(upTo limit: Int64) -> (time: Int64, update: Update)? {
+    /// The next update up to `limit`. Its size must then be given to ``noteSent(_:at:hasPicture:)``. Nothing is repeated
+    /// from `pause` on.
+    mutating func next(upTo limit: Int64, pause: Int64 = .max) -> (time: Int64, update: Update)? {
         while true {
             let due = cues.lazy.map { $0.isShown ? $0.end : $0.start }.min().map { max($0, floor) } ?? .max
             let time = max(due, changes.time)
             // A repetition follows the frame of its time.
-            if case let repetition = max(nextRepetition, floor), repetition < min(time, limit) {
+            if case let repetition = max(nextRepetition, floor), repetition < min(time, limit, pause) {
                 return (repetition, .repetition(hasPicture: repeatsPicture(at: repetition, before: time)))
             }
             guard time <= limit else { return nil }

@@ -17,6 +17,8 @@ final class SubtitleConverter: FrameReader {
 
     /// A muxer may close a longer gap between frames, and would then misplace the subtitles within it.
     private static let longestGap = MonotonicTimeline.jumpLimit
+    /// A longer gap is a pause. Nobody can join within it, and its subtitles leave in one burst.
+    private static let shortestPause: Int64 = 1_000_000
 
     private let reader: FrameReader
     private let name: String
@@ -154,22 +156,22 @@ final class SubtitleConverter: FrameReader {
         let last = clock ?? placement.decode
         // A film may state a start that is before its first frame.
         if clock == nil { for slot in slots.all { slot.schedule.skip(to: last) } }
-        let isAfterGap = placement.decode > last + SubtitleConverter.longestGap
-        try send(upTo: isAfterGap ? last + SubtitleConverter.longestGap : placement.decode)
+        let pause = last + SubtitleConverter.shortestPause
+        try send(upTo: min(placement.decode, last + SubtitleConverter.longestGap), pause: pause)
         clock = max(last, placement.decode)
         end = max(end, shown + placement.duration)
         shift = placement.shift
         for slot in slots.all {
-            slot.schedule.skip(to: isAfterGap ? placement.decode : last)
+            slot.schedule.skip(to: placement.decode > pause ? placement.decode : last)
             guard frame.track.isVideo, frame.sample.isKeyframe else { continue }
             // The muxer then puts the repetition just behind the keyframe, where a new viewer begins.
             slot.schedule.noteKeyframe(at: placement.decode + OrderedWriter.subtitleLead + 1000)
         }
     }
 
-    private func send(upTo limit: Int64) throws(StageError) {
+    private func send(upTo limit: Int64, pause: Int64 = .max) throws(StageError) {
         for (index, slot) in slots.all.enumerated() {
-            while let (time, update) = slot.schedule.next(upTo: limit) {
+            while let (time, update) = slot.schedule.next(upTo: limit, pause: pause) {
                 let displaySet = displaySet(for: update, in: slot)
                 let bytes = slot.text.map { TextSegment.adding($0, to: displaySet) } ?? displaySet
                 // It travels in TS packets, behind a PES header.

@@ -141,7 +141,8 @@ class Checks:
     def of_subtitles(self, name, path, reading):
         if self.recipe.subtitle_count or self.recipe.subtitle_file:
             tracks = subtitles.cues(self.recipe, self.path)
-            for sentence in subtitles.faults(path, reading.pictures, dict(self.source.pictures), tracks):
+            times = dict(self.source.pictures)
+            for sentence in subtitles.faults(path, reading.pictures, times, tracks, bool(self.recipe.video_pause)):
                 yield name, sentence
 
     def of_recordings(self, stem):

@@ -29,19 +29,21 @@ def cues(recipe, path):
     return tracks
 
 
-def inked(path, index):
+def inked(path, index, has_pause):
     """For each picture of `path`, whether its subtitle track `index` draws anything on it."""
-    # Matroska stores a subtitle behind B-frames that are shown after it, which FFmpeg gets right only from a second input.
-    count = 2 if path.suffix == ".mkv" else 1
+    # FFmpeg needs a second input where a picture comes before a subtitle that is shown earlier: in Matroska, and around a
+    # pause. That input begins a little earlier, so that it is read first.
+    count = 2 if path.suffix == ".mkv" or has_pause else 1
+    source = f" -threads 1 -analyzeduration 60M -probesize 50M -i {path.name}"
     graph = f"[0:v]format=yuv420p,lutyuv=y=16[black];[black][{count - 1}:s:{index}]overlay=eof_action=pass"
     graph += ",scale=32:16:flags=area"
-    words = "ffmpeg -nostdin -v quiet -copyts" + f" -threads 1 -analyzeduration 60M -probesize 50M -i {path.name}" * count
+    words = "ffmpeg -nostdin -v quiet -copyts" + " -itsoffset -0.002".join([source] * count)
     words += f" -filter_complex {graph} -vsync passthrough -pix_fmt gray -f rawvideo -"
     pixels = subprocess.run(words.split(), cwd=path.parent, capture_output=True, timeout=300).stdout
     return [max(pixels[start : start + 512]) > 3 for start in range(0, len(pixels), 512)]
 
 
-def faults(path, pictures, times, tracks):
+def faults(path, pictures, times, tracks, has_pause):
     """Sentences on the output at `path`, which has `pictures`. `times` has the input's time for each picture's number."""
     streams = probe(path, "stream=codec_name:stream_tags=language").get("streams", [])
     labels = [(stream["codec_name"], stream.get("tags", {}).get("language", "und")) for stream in streams]
@@ -51,7 +53,7 @@ def faults(path, pictures, times, tracks):
     for index, (_, spans) in enumerate(tracks if pictures else []):
         wrong = [
             number
-            for (number, _), has_ink in zip(pictures, inked(path, index), strict=True)
+            for (number, _), has_ink in zip(pictures, inked(path, index, has_pause), strict=True)
             if number in times
             and all(abs(times[number] - edge) > TOLERANCE for span in spans for edge in span)
             and has_ink != any(start <= times[number] < end for start, end in spans)
