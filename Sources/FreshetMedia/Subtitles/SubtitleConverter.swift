@@ -159,7 +159,8 @@ final class SubtitleConverter: FrameReader {
         let pause = last + SubtitleConverter.shortestPause
         try send(upTo: min(placement.decode, last + SubtitleConverter.longestGap), pause: pause)
         clock = max(last, placement.decode)
-        end = max(end, shown + placement.duration)
+        // FLV may state no duration for a picture.
+        end = max(end, shown + max(placement.duration, 10_000))
         shift = placement.shift
         for slot in slots.all {
             slot.schedule.skip(to: placement.decode > pause ? placement.decode : last)
