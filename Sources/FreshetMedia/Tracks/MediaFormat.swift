@@ -52,7 +52,8 @@ final class MediaFormat: Sendable {
         var entries = tracks.map { Entry(track: $0) }
         let pictures = zip(tracks, starts).filter { $0.0.isVideo && !$0.0.isAttachedPicture }
         if let picture = pictures.compactMap(\.1).min(), picture > medium.startMicroseconds {
-            let leads = starts.map { max(0, picture - ($0 ?? picture)) }
+            // libavformat gives the container's start to subtitles that it has not read yet.
+            let leads = zip(tracks, starts).map { $0.isPlayed ? max(0, picture - ($1 ?? picture)) : 0 }
             let isPriming = zip(tracks, leads).allSatisfy {
                 $1 == 0 || ($0.codec == AV_CODEC_ID_AAC && $1 <= $0.frameMicroseconds + 100)
             }

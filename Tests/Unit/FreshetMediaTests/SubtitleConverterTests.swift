@@ -71,8 +71,7 @@ import Testing
         #expect(picture.width == 1920 && bitmap.x + bitmap.width == 1920 && bitmap.y + bitmap.height <= 1080)
         #expect((2...16).contains(Set(bitmap.pixels).count))
         options.start = .seconds(2)
-        let lines = try SentSubtitles(options, in: clips).lines
-        #expect([[["0 #", "500"]], [["0 #", "\(end - 2000)"]]].contains(lines), "\(lines)")
+        #expect(try SentSubtitles(options, in: clips).lines == [["0 #", "\(end - 2000)"]])
     }
 
     @Test func `a file begins at the start, ends with the duration, and comes before the film's own track`()
