@@ -13,7 +13,7 @@ HELP = [
     (".*", r"\+ --subtitles(-burn)? ", "the options for subtitles are new"),
     (r"watch|.*(watch|play)\.json5", r". --(play|player|fullscreen|tile|delay) ", "screens are in step"),
     ("watch", r". (DURATION |freshet .* --tile )", "screens are in step"),
-    ("pipelines/watch.json5", r"- --(latency|ts-packets) ", "the options for screens take lines of this short help"),
+    ("pipelines/watch.json5", r"- --(latency|ts-packets|tls-\w+) ", "the player's options take lines of this short help"),
     (".*", r"\+ --(segment-align|overwrite) ", "a recording has --segment-align, and record has --overwrite"),
     ("pipelines/record.json5", r"- --format NAME ", "the short help of record's file has one option too many for a screen"),
     (".*", r". dscp=N ", "dscp= also marks NACKs, retransmissions and a tree's traffic"),
