@@ -292,8 +292,8 @@ class Checks:
         if any(one != other for one, other in zip(*map(reversed, labels), strict=False)):
             yield "HLS variant", "its segments have other numbers, dates or durations than the source's"
         # Its HLS begins with the first segment that begins with one of its keyframes.
-        if self.recipe.habits and self.recipe.habits.absent_program:
-            # The rendition's reader waits for the absent program or for its PMT, and then for a keyframe.
+        if self.recipe.habits and self.recipe.habits.absent_program or self.recipe.late_sound > start - live["start"]:
+            # The rendition's reader waits for the absent program, its PMT or the late audio, and then for a keyframe.
             start += 1 + self.longest_gop + self.recipe.video_pause
         start += 2.5
         if start + 1 < live["end"]:
