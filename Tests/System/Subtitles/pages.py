@@ -47,7 +47,8 @@ def film(company):
 
 
 def looks(page):
-    return [(number, text or "") for number, _, text in page.evaluate("probe.frames")]
+    # Picture 0 is as black as a video that has none yet.
+    return [(number, text or "") for number, _, text in page.evaluate("probe.frames") if number]
 
 
 def begin(company, page, path):
