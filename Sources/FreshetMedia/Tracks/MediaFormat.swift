@@ -26,6 +26,8 @@ final class MediaFormat: Sendable {
         var isStored = false
         /// True for a live stream that has or had AAC audio, so that its players may decode no other.
         var hasAAC = false
+        /// True when pauses of the audio are filled with silence.
+        var fillsPauses = false
         /// When playback starts, in microseconds of the medium's clock: at the first frame that is not priming.
         var startMicroseconds: Int64 = 0
         /// How long before the start that was asked for playback starts, because a keyframe is there.
@@ -52,8 +54,11 @@ final class MediaFormat: Sendable {
         var entries = tracks.map { Entry(track: $0) }
         let pictures = zip(tracks, starts).filter { $0.0.isVideo && !$0.0.isAttachedPicture }
         if let picture = pictures.compactMap(\.1).min(), picture > medium.startMicroseconds {
-            // libavformat gives the container's start to subtitles that it has not read yet.
-            let leads = zip(tracks, starts).map { $0.isPlayed ? max(0, picture - ($1 ?? picture)) : 0 }
+            // libavformat gives the container's start, which may be the audio's, to subtitles that it has not read yet.
+            let audioStarts = zip(tracks, starts).filter(\.0.isAudio).map(\.1)
+            let leads = zip(tracks, starts).map { track, start in
+                !track.isPlayed && audioStarts.contains(start) ? 0 : max(0, picture - (start ?? picture))
+            }
             let isPriming = zip(tracks, leads).allSatisfy {
                 $1 == 0 || ($0.codec == AV_CODEC_ID_AAC && $1 <= $0.frameMicroseconds + 100)
             }
