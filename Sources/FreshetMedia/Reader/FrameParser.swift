@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 
 /// Cuts the PES packets of one stream into frames, with libavcodec's parser.
 ///
@@ -35,6 +36,16 @@ final class FrameParser {
     private func openParser() {
         ffmpeg.calls.av_parser_close(parser)
         parser = ffmpeg.calls.av_parser_init(Int32(context.pointee.codec_id.rawValue))
+    }
+
+    /// The payload of a PES packet without the end of a picture whose beginning was missed. The parser would put that in
+    /// front of the next picture, which muxers then refuse.
+    func withoutLeftover(_ payload: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+        guard !holdsFrame, [AV_CODEC_ID_H264, AV_CODEC_ID_HEVC].contains(context.pointee.codec_id),
+            let unit = payload.withUnsafeBytes({ $0.bytes.nextUnit(from: 0) }),
+            payload.prefix(unit - 3).contains(where: { $0 != 0 })
+        else { return payload }
+        return payload.dropFirst(unit - 3)
     }
 
     /// The frames that are complete with the PES packet `sample`.
