@@ -23,6 +23,8 @@ struct FragmentStart {
     private var first = Int64.max
     private var latest = Int64.min
     private var lastTimes: [Int64]
+    /// The shortest time between two pictures so far.
+    private var shortestStep = Int64.max
 
     /// For the muxer of `context`, whose streams are known; `examples` are of the file before, or empty.
     init(_ ffmpeg: FFmpeg, _ context: UnsafeMutablePointer<AVFormatContext>, examples: [Sample?]) {
@@ -41,7 +43,14 @@ struct FragmentStart {
         let time = ffmpeg.calls.av_rescale_q(packet.pointee.dts, stream.pointee.time_base, .microseconds)
         first = min(first, time)
         latest = max(latest, time)
-        let lag = latest - exchange(&lastTimes[index], with: time)
+        let last = exchange(&lastTimes[index], with: time)
+        let lag = latest - last
+        if isOwed, !isSilent[index], stream.pointee.codecpar.pointee.codec_type == AVMEDIA_TYPE_VIDEO {
+            // The muxer gives wrong times to pictures that begin before the guessed end of the first fragment.
+            shortestStep = min(shortestStep, time - last)
+            let longest = ffmpeg.calls.av_rescale_q(shortestStep, .microseconds, stream.pointee.time_base)
+            packet.pointee.duration = min(packet.pointee.duration, longest)
+        }
         guard isSilent[index] else {
             if !isOwed, lag > FragmentStart.longestLag { keepNextTimes() }
             return
