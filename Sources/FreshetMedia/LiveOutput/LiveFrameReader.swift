@@ -56,7 +56,10 @@ package final class LiveFrameReader {
 
     private func passEvents() throws(StageError) {
         for event in reader.popEvents() {
-            if case .format = event { tracks.listing = (reader.pids, reader.hasOthers) }
+            if case .format = event {
+                tracks.listing = (reader.pids, reader.hasOthers)
+                tracks.hasUnidentifiedAudio = reader.hasUnidentifiedAudio
+            }
             // The main tracks get other numbers, and the outputs other times.
             let text = try captions?.take(event)
             while let notice = captions?.notices.popLast() { try tracks.append(.notice(notice)) }

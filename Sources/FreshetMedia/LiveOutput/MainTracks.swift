@@ -15,6 +15,8 @@ struct MainTracks {
     var events: [FrameEvent] = []
     /// The PIDs in the order of the PMT, and whether the stream has others too.
     var listing: (pids: [UInt16], hasOthers: Bool) = ([], false)
+    /// True while a stream whose codec is not known yet may be audio.
+    var hasUnidentifiedAudio = false
     private var format = MediaFormat([], .init())
     private var chosen: [MediaFormat.Entry] = []
     /// Those of them that the outputs have.
@@ -73,7 +75,8 @@ struct MainTracks {
         guard announced.map(\.track.isVideo) == [true],
             substituteMicroseconds < MainTracks.beginningMicroseconds
         else { return false }
-        return MainTracks.bestAudio(among: format.tracks.filter(\.isAudio))?.isKnown == false
+        return hasUnidentifiedAudio
+            || MainTracks.bestAudio(among: format.tracks.filter(\.isAudio))?.isKnown == false
     }
 
     private mutating func choose() {
@@ -116,8 +119,10 @@ struct MainTracks {
             return
         }
         announced = next
+        var medium = format.medium
+        medium.fillsPauses = filler.flatMap { SilentFrame.encoderName(for: $0.track.codec) } != nil
         events.append(
-            .format(MediaFormat(next.map { .init(track: $0.track, isStopped: $0.isStopped) }, format.medium)))
+            .format(MediaFormat(next.map { .init(track: $0.track, isStopped: $0.isStopped) }, medium)))
         guard !hasReportedOthers, listing.hasOthers || format.tracks.count(where: \.isAudio) > 1 else {
             return
         }

@@ -27,6 +27,9 @@ struct SilenceFiller {
     /// How far the video was ahead at the last audio, and the most that it has been lately.
     private var lead: Int64 = 0
     private var longestRecentLead = RecentMaximum()
+    /// How far the video is ahead of the PCR, and how far it was at the last audio.
+    private var clockLead: Int64 = 0
+    private var formerClockLead: Int64 = 0
 
     init(_ track: MediaTrack) { self.track = track }
 
@@ -37,11 +40,12 @@ struct SilenceFiller {
     mutating func frames(upTo frame: TrackFrame) throws(StageError) -> [Sample] {
         guard frame.track.isAudio else {
             advanceVideo(to: frame.time)
+            clockLead = frame.sample.clockLead ?? 0
             let margin = burstInterval.value * 3 / 2
-            let isPaused = sinceAudio > max(margin, SilenceFiller.leastTimeout)
-            return try (isPaused ? fill(sinceAudio - max(margin, possibleGain) - 100_000) : []) + [
-                frame.sample
-            ]
+            guard sinceAudio > max(margin, SilenceFiller.leastTimeout) else { return [frame.sample] }
+            // Smoothing may also begin to show within the pause.
+            let gain = max(possibleGain, min(clockLead - formerClockLead, SilenceFiller.leads.smoothed))
+            return try fill(sinceAudio - max(margin, gain) - 100_000) + [frame.sample]
         }
         if audioEnd == nil, let zeroed = SilentFrame.make(zeroing: frame) { silence = zeroed }
         let gap = frame.time - (audioEnd ?? frame.time)
@@ -59,6 +63,7 @@ struct SilenceFiller {
         let silent = isPause ? try fill(gap) : []
         audioEnd = frame.time + frame.duration
         lead = (lastVideo ?? frame.time) - frame.time
+        formerClockLead = clockLead
         if lead < SilenceFiller.leastTimeout { longestRecentLead.add(lead, at: frame.time) }
         silentCount = 0
         sinceAudio = 0

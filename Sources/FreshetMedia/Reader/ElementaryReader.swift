@@ -144,7 +144,7 @@ final class ElementaryReader {
         damagedCount = packet.isDamaged ? damagedCount + 1 : 0
         if listed.isUnidentified { return }
         if isLive, (1...ElementaryReader.dropLimit).contains(damagedCount) { return hasLeftOutDamage = true }
-        let sample = try Sample(track.ffmpeg, bytes: packet.payload)
+        let sample = try Sample(track.ffmpeg, bytes: parser.withoutLeftover(packet.payload))
         if let stamps = packet.times {
             sample.packet.pointee.dts = clock.time(of: stamps.decode, isPlayed: track.isPlayed)
             sample.packet.pointee.pts = clock.time(of: stamps.presentation, isPlayed: false)
@@ -219,5 +219,6 @@ final class ElementaryReader {
         let decode = sample.packet.pointee.dts
         sample.followsPause = clock.confirmsGap(from: lastDecode ?? decode, to: decode)
         sample.isLagging = clock.confirmsLag(at: decode)
+        sample.clockLead = clock.run.map { (decode - $0.upperBound) * 100 / 9 }
     }
 }

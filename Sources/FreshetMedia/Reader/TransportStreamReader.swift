@@ -70,6 +70,9 @@ final class TransportStreamReader {
     /// The main program's PCR, in microseconds of the frames' clock.
     var clockMicroseconds: Int64? { readers.all.first?.clock.run.map { $0.upperBound * 100 / 9 } }
 
+    /// True while a stream without a codec is probed that may be audio.
+    var hasUnidentifiedAudio: Bool { awaited.contains(where: \.listed.isUnidentified) }
+
     private var isLive: Bool { selection == nil }
 
     /// Adds the stream's next bytes.

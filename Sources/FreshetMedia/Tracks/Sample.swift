@@ -21,6 +21,8 @@ final class Sample {
     var parsed = Parsed()
     /// When a frame of a live output has reached the channel. A copy does not have it.
     var arrival: Instant?
+    /// How far a frame of a transport stream was ahead of the PCR, in microseconds. A copy does not have it.
+    var clockLead: Int64?
     private var isOwner = true
 
     /// Takes over `packet`.

@@ -54,7 +54,8 @@ final class Transcoder: FrameWriter {
             let placement = timeline.place(sample)
             if format.tracks[sample.track].movesClock {
                 shift = placement.shift
-                try drainPausedAudio(before: placement, of: sample.track)
+                // Smoothed video that is far ahead would be taken for a pause.
+                if !format.medium.fillsPauses { try drainPausedAudio(before: placement, of: sample.track) }
             }
             if let job = jobs[sample.track] {
                 try run(job, sample, track: sample.track)
