@@ -135,6 +135,9 @@ class Checks:
         if self.recipe.container in TRANSPORT_STREAMS and self.recipe.late_video:
             # The input has no PCR before its video, and smoothing begins only then.
             excused.append("pcrRepetition")
+        if self.buffer_limits().keeps_clock:
+            # Without video, MPEG-TS keeps its own PCRs, and so their intervals.
+            excused.append("pcrRepetition")
         if errors := [key for key, count in health.items() if count and key not in excused]:
             yield "group", f"it has health errors: {errors}"
 
@@ -198,8 +201,8 @@ class Checks:
     @property
     def has_late_first_picture(self):
         """Its end shows only at the next picture, if its PES packet states no length. Audio that is ahead comes first."""
-        is_open = self.recipe.container in TRANSPORT_STREAMS and self.recipe.habits and self.recipe.sound_lag < -2
-        return bool(is_open) or (self.is_smoothed_stream and self.is_late)
+        is_open = self.recipe.container in TRANSPORT_STREAMS and self.recipe.sound_lag < -2
+        return is_open or (self.is_smoothed_stream and self.is_late)
 
     def after_late_start(self, live):
         """An output that starts again for a late video has already passed the sound that is ahead of it."""

@@ -48,6 +48,9 @@ def shift_of(part, source):
 def remove_repetition(part, following, source):
     """Removes from `part` what the `following` part begins with again."""
     times = dict(source.pictures)
+    # The picture that was passed on before its end may show the one before it.
+    if len(part.pictures) > 1 and part.pictures[-1][0] == part.pictures[-2][0]:
+        part.pictures.pop()
     if following.pictures and following.pictures[0][0] in times:
         end = times[following.pictures[0][0]] + shift_of(part, source) - 0.01
         part.pictures = [picture for picture in part.pictures if picture[1] < end]

@@ -188,10 +188,11 @@ def differences(plan, reading):
         if not rest:
             break
         if not entry.recipe and first:
-            # The lengths of the entries before are not known to the frame.
-            first = max(0, first - 2)
-            count -= 2
-            most = count + 4
+            # The lengths of the entries before are not known to the frame, and each adds its error.
+            error = max(2, plan.first + 1)
+            first = max(0, first - error)
+            count -= error
+            most = count + 2 * error
         else:
             # A stop-time lets the B-frames around it play.
             most = count + 3 if entry.stop_time else count
