@@ -55,6 +55,9 @@ office_seeds=(15 109 118 414 785 856 662 745 550 341 253 169 680)
 # have audio that is ahead at a join, and an entry whose first picture is shown last. Seed 27007013 has subtitles in a
 # pause, and the list of 27007077 stops between two B-frames.
 media_seeds=(101 239 244 251 267 282 421 444 695 967 9108 9267 11022 11161 27007013 27007077)
+# A last picture without a duration; an MP4 that begins without its audio; a join within a picture; video that resumes far
+# ahead; video that gains in a pause of the audio; late audio without a codec; and a film that begins after its subtitles.
+media_seeds+=(27007189 27008026 27008065 27008130 27008177 27008221 27008243)
 
 release_program=$PWD/.build/release/freshet
 test_program=(.build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing)
