@@ -59,7 +59,7 @@ def make_film(path: pathlib.Path, picture: str, bit_rate: str, seconds: int) -> 
     subprocess.run([*FFMPEG, *sources, *coding, str(path)], check=True)
     for language in "de", "en":
         chance = random.Random(language)
-        cues = []
+        cues: list[str] = []
         for start in range(500, 1000 * seconds, 3500):
             times = (f"0:{each // 60_000}:{each // 1000 % 60},{each % 1000:03}" for each in (start, start + 2800))
             lines = (" ".join(chance.choices(WORDS, k=chance.randint(3, 6))) for _ in range(chance.randint(1, 2)))

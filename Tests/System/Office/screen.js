@@ -75,6 +75,8 @@ export class Video {
 }
 
 export class Controls {
+  captions = { restart() {}, choose() {} };
+
   constructor(tab) {
     this.tab = tab;
     this.video = tab.video;
