@@ -9,10 +9,14 @@ internal import FreshetWire
 enum BrowserMessage {
     private enum Kind: UInt8 { case chunk = 1, initialization, padding }
 
-    /// The description of run number `run`, and its initialisation segments. It may belong to the request `replay`.
-    static func beginning(of run: UInt32, _ header: ChunkHeader, replay: Int64? = nil) -> [WebSocketMessage] {
+    /// The description of run number `run`, and its initialisation segments. It may continue the run
+    /// `previous`, or belong to the request `replay`.
+    static func beginning(
+        of run: UInt32, _ header: ChunkHeader, continuing previous: UInt32? = nil, replay: Int64? = nil
+    ) -> [WebSocketMessage] {
         let description = text("run") { writer in
             writer.member("run", run)
+            if let previous { writer.member("continues", previous) }
             if let replay { writer.member("replay", replay) }
             writer.member("transcode", header.transcoding.rawValue)
             writer.array("source") { write(header.source, into: &$0) }

@@ -78,14 +78,23 @@ struct ChunkRing {
     private var byteCount = 0
     private var clock = ArrivalClock()
     private(set) var rate = ChunkRate()
+    /// The ring of the run that this one continues, while clients may lack its last chunks. It has one element at most.
+    private var predecessor: [ChunkRing] = []
 
     /// A ring that keeps at most `capacity` bytes, or one chunk.
     init(capacity: Int) { self.capacity = capacity }
 
-    /// Begins run number `run`. The chunks of the last one are dropped.
+    /// Begins run number `run`. The chunks of the last one are dropped, unless this one continues it.
     mutating func begin(run: UInt32, _ header: ChunkHeader) {
+        var last = self
+        last.predecessor = []
         self = ChunkRing(capacity: capacity)
-        (self.run, beginning) = (run, BrowserMessage.beginning(of: run, header))
+        self.run = run
+        beginning = BrowserMessage.beginning(
+            of: run, header, continuing: header.continuesRun ? last.run : nil)
+        guard header.continuesRun else { return }
+        clock = last.clock
+        predecessor = [last]
     }
 
     /// Adds `chunk`, which has arrived at `now`. It is signed if there is a `key`.
@@ -101,6 +110,7 @@ struct ChunkRing {
                 times: (chunk.microseconds, chunk.sourceMicroseconds), hasVideo: !chunk.video.isEmpty))
         rate.noteChunk(at: chunk.microseconds, after: byteCount, isKeyframe: chunk.isKeyframe)
         byteCount += message.bytes.count
+        if now - entries[0].arrival > ChunkRing.lagLimit || firstNumber > 0 { predecessor = [] }
         if chunk.isKeyframe {
             newestKeyframe = number
             drop(before: entries.firstIndex { now - $0.arrival <= ChunkRing.lagLimit })
@@ -121,6 +131,11 @@ struct ChunkRing {
     func next(_ cursor: inout Cursor, since earliest: Instant = .zero, now: Instant) -> WebSocketMessage? {
         if beginning.isEmpty { return nil }
         if cursor.run != run {
+            if let last = predecessor.first, cursor.run == last.run,
+                let message = last.next(&cursor, since: earliest, now: now)
+            {
+                return message
+            }
             (cursor.run, cursor.beginningCount, cursor.number, cursor.isParked) = (run, 0, nil, false)
         }
         if cursor.beginningCount < beginning.count {

@@ -3,6 +3,7 @@ import FreshetCore
 import FreshetWire
 
 /// Makes chunks of at most one video and one audio track. A change of their coding begins a new run, at a keyframe.
+/// If only the video has changed, that run continues the times and the audio of the last one.
 final class ChunkMuxer: FrameWriter {
     /// Audio may begin this much before the first picture.
     private static let leadMicroseconds: Int64 = 2_000_000
@@ -50,8 +51,9 @@ final class ChunkMuxer: FrameWriter {
 
     private func begin(_ format: MediaFormat) {
         let isSame = source == header.source && format.tracks.elementsEqual(tracks) { $0.isCoded(like: $1) }
+        let continuesRun = canContinue(with: format.tracks)
         tracks = format.tracks
-        if !isSame { timeline = Timeline() }
+        if !isSame, !continuesRun { timeline = Timeline() }
         timeline.begin(format)
         if isSame { return }
         let carried = tracks.indices.filter {
@@ -61,7 +63,13 @@ final class ChunkMuxer: FrameWriter {
         header = ChunkHeader()
         header.transcoding = transcoding
         (header.source, header.tracks) = (source, carried.map { CodecLabel(tracks[$0]) })
-        (video, audio, zero, waiting) = (nil, nil, nil, [])
+        header.continuesRun = continuesRun
+        video = nil
+        waiting = []
+        if !continuesRun {
+            audio = nil
+            zero = nil
+        }
         (videoTrack, audioTrack) = (
             carried.first { tracks[$0].isVideo }, carried.first { tracks[$0].isAudio }
         )
@@ -71,6 +79,13 @@ final class ChunkMuxer: FrameWriter {
         output(.header(header))
     }
 
+    /// True when the run has begun with video, and `next` has the same audio and a video that browsers may take.
+    private func canContinue(with next: [MediaTrack]) -> Bool {
+        guard video != nil, waiting == nil, let nextVideo = next.first(where: \.isVideo) else { return false }
+        return CodecLabel(nextVideo).codec != nil
+            && next.filter(\.isAudio).elementsEqual(tracks.filter(\.isAudio)) { $0.isCoded(like: $1) }
+    }
+
     private func write(_ sample: Sample) throws(StageError) {
         let (number, isKeyframe) = (sample.track, sample.isKeyframe)
         let placement = timeline.place(sample)
@@ -78,7 +93,6 @@ final class ChunkMuxer: FrameWriter {
         sourceShift = placement.shift
         if zero == nil, number == videoTrack ?? audioTrack, isKeyframe || videoTrack == nil {
             let zero = time - ChunkMuxer.leadMicroseconds
-            video = videoTrack.map { FragmentMuxer(tracks[$0], zero: zero) }
             audio = audioTrack.map { FragmentMuxer(tracks[$0], zero: zero) }
             self.zero = zero
         }
@@ -87,6 +101,9 @@ final class ChunkMuxer: FrameWriter {
                 earlyAudio = earlyAudio.suffix(ChunkMuxer.earlyAudioLimit) + [(sample, time)]
             }
             return
+        }
+        if video == nil, number == videoTrack, isKeyframe {
+            video = FragmentMuxer(tracks[number], zero: zero)
         }
         while let audioTrack, let early = earlyAudio.popFirst() {
             if early.time >= time { try audio?.write(early.sample, in: tracks[audioTrack].timeBase) }
@@ -101,6 +118,11 @@ final class ChunkMuxer: FrameWriter {
             try give(chunk)
         } else if number == audioTrack, let audio {
             try audio.write(sample, in: tracks[number].timeBase)
+            guard video != nil || videoTrack == nil else {
+                // The audio waits for the run's first keyframe.
+                if audio.pendingMicroseconds > ChunkMuxer.leadMicroseconds { _ = try audio.take() }
+                return
+            }
             guard audio.pendingMicroseconds >= ChunkMuxer.audioMicroseconds else { return }
             try give(MediaChunk(isKeyframe: video == nil, microseconds: time - zero))
         }

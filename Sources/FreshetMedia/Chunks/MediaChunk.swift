@@ -30,6 +30,8 @@ package struct ChunkHeader: Sendable {
     package var source: [CodecLabel] = [], tracks: [CodecLabel] = []
     /// Which of them are transcoded.
     package var transcoding = ChunkRemuxer.Transcoding.off
+    /// True when its times and its audio continue those of the last run, so that playback need not restart.
+    package var continuesRun = false
     /// The initialisation segments; either may be empty.
     package var video: [UInt8] = [], audio: [UInt8] = []
 

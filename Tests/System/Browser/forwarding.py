@@ -12,6 +12,7 @@ import re
 import signal
 import sys
 import time
+from itertools import pairwise
 
 sys.dont_write_bytecode = True
 from company import API_TOKEN, GATEWAY, Company, block_udp, http_bytes, shell, uplink_bytes  # noqa: E402
@@ -176,6 +177,32 @@ def firefox(company):
     takes_from(second, fox)
 
 
+def sizes(company):
+    """A looped list changes its size every 100 pictures. No page restarts, whatever its place, browser and delay."""
+    paths = []
+    for index, size in enumerate(("160:90", "256:144", "96:96")):
+        paths.append(os.path.join(company.folder, f"{index}.mp4"))
+        bars = f"color=s=16x2:r=25,format=gray,geq=lum='255*mod(floor((N+{100 * index})/pow(2,X)),2)'"
+        shell(f"""ffmpeg -v error -nostdin -f lavfi -i "{bars},scale={size}:flags=neighbor,setsar=1,format=yuv420p" \
+            -f lavfi -i sine=r=48000 -t 4 -c:v libx264 -preset veryfast -g 25 -c:a aac -ac 1 '{paths[-1]}'""")
+    company.serve({"sites": SITES, "channels": {"show": {"source": paths, "loop": True, "peers": True}}})
+    pages = [company.open("a1"), company.open("a1", query="?delay=3000"), company.open("b1", "firefox")]
+    fed_by_peers(company, pages)
+    play(company, pages)
+    for page in pages:
+        page.evaluate("""probe.frames = [], probe.interval = 0, probe.events = [], ["resize", "emptied"].forEach((name) =>
+            document.querySelector("video").addEventListener(name, () => probe.events.push(name)))""")
+    for page in pages:
+        company.wait("four changes", lambda page=page: page.evaluate("probe.events.length > 4"))
+        events, frames = page.evaluate("[probe.events, probe.frames]")
+        assert set(events) == {"resize"}, f"page {page.id} has restarted: {events}"
+        step = max((later[0] - earlier[0]) % 300 for earlier, later in pairwise(frames))
+        pause = max(later[1] - earlier[1] for earlier, later in pairwise(frames))
+        print(f"page {page.id}: at most {step} pictures and {pause:.0f} ms between two that were read", flush=True)
+        company.expect_timing(step <= 12 and pause <= 500, f"page {page.id} has skipped or paused")
+    fed_by_peers(company, pages)
+
+
 def gateway(company):
     """The first site has a gateway of its own, which a signed multicast stream feeds. The channel needs a token."""
     local = "https://10.1.1.1:8443"
@@ -252,7 +279,7 @@ def waiting(company):
 
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    case = {each.__name__: each for each in (sites, blocked, firefox, gateway, waiting)}[sys.argv[2]]
+    case = {each.__name__: each for each in (sites, blocked, firefox, sizes, gateway, waiting)}[sys.argv[2]]
     with Company(sys.argv[1], 2) as opened:
         case(opened)
         opened.stop()

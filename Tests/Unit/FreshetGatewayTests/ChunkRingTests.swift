@@ -49,6 +49,23 @@ import Testing
         #expect(read(&cursor, since: earliest) == [3])
     }
 
+    @Test(arguments: [(true, 10, [3, 4]), (false, 10, []), (true, 40, [])])
+    mutating func `a client gets the rest of a run that is continued, unless it is far behind`(
+        continuesRun: Bool, laterCount: Int, rest: [Int]
+    ) throws {
+        append(5)
+        var header = ChunkHeader()
+        header.continuesRun = continuesRun
+        ring.begin(run: 8, header)
+        append(laterCount, keyframeInterval: 5)
+        var cursor = ChunkRing.Cursor(run: 7, number: 3)
+        #expect(read(&cursor) == rest + [-1, -2] + Array(laterCount - 5..<laterCount))
+        var newcomer = ChunkRing.Cursor()
+        let description = try #require(ring.next(&newcomer, now: now))
+        let text = String(decoding: description.bytes, as: UTF8.self)
+        #expect(text.contains(#""run":8"#) && text.contains(#""continues":7"#) == continuesRun)
+    }
+
     @Test(arguments: [0, (1 << 33) * 100 / 9 as Int64])
     func `another rendition goes on at the first keyframe that a client has not had`(wrap: Int64) throws {
         func ring(_ frames: Range<Int64>, wrap: Int64) -> ChunkRing {

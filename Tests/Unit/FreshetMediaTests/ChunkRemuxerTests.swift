@@ -165,6 +165,26 @@ private final class Chunked {
         #expect(try Probe.lines(video(runs[1]), "stream=width") == ["320"])
     }
 
+    @Test func `a run with another size continues the times and the audio of the last one`() throws {
+        let paths = [try clips.show("a.mp4"), try clips.show("b.mp4", size: "320x240")]
+        let runs = try Chunked(Clips.read(clips.send(paths).path)).runs
+        try #require(runs.map(\.header.continuesRun) == [false, true])
+        #expect(runs[1].chunks[0].isKeyframe)
+        let pictures = try runs.flatMap { try Contents.times(video($0), 0).map(\.presentation).sorted() }
+        let sounds = try runs.flatMap { try Contents.times(audio($0), 0).map(\.presentation) }
+        #expect(pictures.count == 100 && sounds.count >= 185)
+        // The duration of a run's first picture is a guess.
+        #expect(zip(pictures, pictures.dropFirst()).allSatisfy { abs($1 - $0 - 0.04) < 0.01 }, "\(pictures)")
+        #expect(zip(sounds, sounds.dropFirst()).allSatisfy { abs($1 - $0 - 1024 / 48000) < 0.001 })
+    }
+
+    @Test func `a run with other audio continues none`() throws {
+        let first = try Clips.read(try clips.show("first.ts"))
+        let other = try Clips.read(try clips.show("other.ts", size: "320x240", "-c:a ac3 -tables_version 1"))
+        let runs = try Chunked(first + other).runs
+        #expect(runs.last?.names == ["H.264", "AC-3"] && runs.last?.header.continuesRun == false)
+    }
+
     @Test func `the picture goes on with silence when the PMT drops the audio`() throws {
         let silent = try Clips.read(try clips.show("silent.ts", "-an"))
         let loud = try Clips.read(try clips.show("loud.ts", size: "320x240", "-tables_version 1"))

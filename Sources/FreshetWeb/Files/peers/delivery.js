@@ -89,7 +89,7 @@ export class Delivery {
         if (status.state !== "live") this.backlog.clear();
         listener.status(status);
       },
-      run: (run) => this.#description.change ? this.#description.run = run : listener.run(run),
+      run: (run) => this.#description.change || this.#awaitsParent(run) ? this.#description.run = run : listener.run(run),
       chunk: (chunk) => this.#takeFromGateway(chunk),
       quality: (message) => message.type === "switch" ? this.#description = { change: message } : listener.quality(message),
       replay: (message) => listener.replay(message),
@@ -248,6 +248,14 @@ export class Delivery {
     this.#peers.stun = /^\d+$/.test(stun) ? `stun:${new URL(url).hostname}:${stun}` : stun;
   }
 
+  /**
+   * True when `run` continues the page's run, whose last chunks are still to come from the parent.
+   * @param {Run} run
+   */
+  #awaitsParent({ continues }) {
+    return Boolean(this.#peers?.parent) && continues !== undefined && continues === this.#upstream.position.run;
+  }
+
   /** @param {Chunk} chunk */
   #takeFromGateway(chunk) {
     if (this.#gateways.active !== this.#gateways.home) this.#reports.localBytes += chunk.bytes.length;
@@ -255,7 +263,7 @@ export class Delivery {
     if (!chunk.isInitialization) return this.#upstream.takeFromGateway(chunk, now());
     const { change, run } = this.#description;
     this.#description = {};
-    this.#upstream.noteRun(chunk.run, Boolean(change), () => {
+    this.#upstream.noteRun(chunk.run, Boolean(change ?? run), () => {
       this.backlog.clear();
       if (change) this.#listener.quality(change);
       if (run) this.#listener.run(run);

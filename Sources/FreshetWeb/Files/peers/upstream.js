@@ -27,7 +27,7 @@ export class Upstream {
   /** The number of the next chunk; undefined before the first of a run. @type {number | undefined} */
   #next;
   #mediaTime = 0;
-  /** The renditions that follow, once their first chunks come. @type {{ run: number, begin: () => void }[]} */
+  /** The runs that follow, once their first chunks come. @type {{ run: number, begin: () => void }[]} */
   #coming = [];
   #isParked = false;
   #gatewayTime = -Infinity;
@@ -56,7 +56,7 @@ export class Upstream {
 
   /**
    * The gateway has described `run`. One that `continues` the last is begun at its first chunk, since the parent may
-   * change its rendition later than the gateway does.
+   * get there later than the gateway does.
    * @param {number} run
    * @param {boolean} continues
    * @param {() => void} begin

@@ -27,7 +27,7 @@ export class Buffers {
   #initialization;
   /** @type {Chunk[]} */
   #queue = [];
-  /** What is to be done before the first chunk of another rendition. @type {Map<Chunk, () => void>} */
+  /** What is to be done before the first chunk of another run. @type {Map<Chunk, () => void>} */
   #changes = new Map();
   /** The times of the buffered keyframes. @type {number[]} */
   #keyframes = [];
@@ -79,7 +79,7 @@ export class Buffers {
   }
 
   /**
-   * The chunks that follow are of another rendition, whose times are `offset` behind the element's. False if it is too
+   * The chunks that follow are of another run, whose times are `offset` behind the element's. False if it is too
    * early for that.
    * @param {Track[]} tracks
    * @param {Chunk} initialization

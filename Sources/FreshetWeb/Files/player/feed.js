@@ -7,7 +7,7 @@ import { ClockOffset } from "./clock.js";
 /** @import { Chunk } from "./chunk.js" */
 /** @import { Track, Transcoding } from "./codecs.js" */
 /** @import { Status } from "./sentences.js" */
-/** @typedef {{ run: number, transcode: Transcoding, source: Track[], tracks: Track[] }} Run */
+/** @typedef {{ run: number, continues?: number, transcode: Transcoding, source: Track[], tracks: Track[] }} Run */
 
 /**
  * @typedef {object} Disconnection

@@ -77,7 +77,7 @@ export class Playback {
   }
 
   /**
-   * Goes on with another rendition; see `Buffers.change`.
+   * Goes on with another run; see `Buffers.change`.
    * @param {Track[]} tracks
    * @param {Chunk} initialization
    * @param {number} offset

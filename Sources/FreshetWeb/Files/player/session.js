@@ -79,7 +79,7 @@ export class Session {
   #quality = new Quality((request) => this.#delivery.requestQuality(request), Math.random);
   /** What is added to the run's times, so that they continue those of the renditions before. */
   #offset = 0;
-  /** The same for the next run, if that is another rendition. @type {number | undefined} */
+  /** The same for the next run, if that continues this one. @type {number | undefined} */
   #nextOffset;
 
   /**
@@ -304,6 +304,7 @@ export class Session {
 
   /** @param {Run} run */
   #begin(run) {
+    if (this.#run && run.continues === this.#run.run) this.#nextOffset ??= this.#offset;
     if (this.#nextOffset === undefined || !this.#playback) this.#stop();
     else this.#offset = this.#nextOffset;
     this.#nextOffset = undefined;
