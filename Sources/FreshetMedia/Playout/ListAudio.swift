@@ -28,6 +28,8 @@ struct ListAudio {
         let first: MediaTrack
         var track: MediaTrack
         var coding: AudioCoding
+        /// The language that was last stated for it.
+        var language: String?
     }
 
     /// Audio below this sample rate is for speech, and would spoil the entries behind it.
@@ -81,6 +83,13 @@ struct ListAudio {
             // A filled track keeps its language and its role, so that players keep their choice.
             part.attributes.metadata = slots[number].track.attributes.metadata
             part.attributes.disposition = slots[number].track.attributes.disposition
+            // So does audio that states no language: VLC restarts its decoder when the PMT names another one.
+            if case let identity = slots[number].track.identity, identity.language != nil {
+                slots[number].language = identity.role == .description ? nil : identity.language
+            } else if let language = slots[number].language {
+                part.attributes.metadata.removeAll { $0.name == "language" }
+                part.attributes.metadata.append(("language", language))
+            }
             if number > 0, sources[number] == nil { part.attributes.disposition &= ~AV_DISPOSITION_DEFAULT }
             if AudioCoding(part.track) != slots[number].coding {
                 slots[number].coding = slots[number].coding.successor

@@ -77,6 +77,17 @@ import Testing
         #expect(try Probe.steps("a:1", clips.send(paths, .off).path).contains { $0 > 1 })
     }
 
+    @Test func `audio that states no language keeps that of the entry before`() throws {
+        let paths = [
+            try clips.show("a.mp4", "-metadata:s:a language=eng"), try clips.show("b.mp4", size: "320x240"),
+            try clips.show("c.mp4", "-metadata:s:a language=deu"),
+        ]
+        let packets = try TransportEdits.packets(Clips.read(clips.send(paths).path))
+        let maps = packets.filter { TransportEdits.pid($0) == 0x1000 }
+        let languages = maps.map { map in ["eng", "deu"].first { map.contains(Array($0.utf8)) } }
+        #expect(Set(languages) == ["eng", "deu"])
+    }
+
     @Test func `a later entry's second track is there from the start`() throws {
         let sent = try clips.send([clips.show("a.mp4"), clips.show("b.mkv", "-map 0 -map 1 -map 1")]).path
         #expect(try Probe.steps("a:1", sent).count > 180)
