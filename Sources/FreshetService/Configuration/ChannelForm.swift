@@ -23,6 +23,9 @@ enum ChannelForm: String, CaseIterable {
         .subtracting(["source", "input", "to", "output", "http"]).filter { !$0.contains(".") }
         .sorted()
 
+    /// The options that take several values.
+    static let listNames = Set(allCases.flatMap { $0.description.parameters.filter(\.isList).map(\.name) })
+
     /// The options that take any text, for which `true` and `false` have no meaning.
     static let textNames = Set(
         allCases.flatMap { form in

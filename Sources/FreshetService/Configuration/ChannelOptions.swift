@@ -42,6 +42,10 @@ struct ChannelOptions {
         let (record, tree) = (settings.take("record"), try settings.textOrFlag("tree"))
         others = try settings.rest(among: ChannelForm.settingNames)
         others.removeAll { $0.name == "rewind" && ParameterReader.duration($0.text) == .zero }
+        for index in others.indices where others[index].name == "subtitles" && others[index].isBoolean {
+            others[index].text = others[index].text == "true" ? "auto" : "off"
+            others[index].isBoolean = false
+        }
         for setting in others where ChannelForm.textNames.contains(setting.name) { try setting.checkIsText() }
         if sources.isEmpty { throw .usage("channel \(name) needs a source or a pipeline", at: location) }
         if isPublished, sources.count > 1 {

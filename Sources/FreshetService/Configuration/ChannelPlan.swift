@@ -25,6 +25,8 @@ struct ChannelPlan: Sendable {
     private(set) var groups: [SocketAddress] = []
     /// The parameters by which each of its trees admits members.
     private(set) var treeTokens: [[String]] = []
+    /// The settings that take one value and were given several, of which the last counts.
+    private(set) var repeatedNames: [String] = []
 
     /// The plan of a channel with `source`, `to`, `record` and the options of the commands, which `rule` restricts.
     init(
@@ -47,6 +49,9 @@ struct ChannelPlan: Sendable {
         } catch { throw options.locate(error) }
         (sources, destinations) = (options.sources.map(\.text), options.destinations.map(\.text))
         requiresHTTP = options.requiresHTTP
+        repeatedNames = [options.others, options.recording].flatMap {
+            ChannelPlan.repeatedNames(in: $0, except: ChannelForm.listNames)
+        }
         readStages()
     }
 
@@ -72,6 +77,8 @@ struct ChannelPlan: Sendable {
             }
             let given = try settings.rest(among: description.parameters.map(\.name))
             for setting in given { description.details[setting.name]?.isGivenAsBoolean = setting.isBoolean }
+            repeatedNames = ChannelPlan.repeatedNames(
+                in: given, except: Set(description.parameters.filter(\.isList).map(\.name)))
             pipeline = try AssumedAddress.check { [description] () throws(PipelineError) in
                 try Pipeline(description, given: given.map { ($0.name, $0.text) })
             }
@@ -90,6 +97,11 @@ struct ChannelPlan: Sendable {
             }
             return given.map(\.text).filter { !["", "false"].contains($0) }
         }
+    }
+
+    private static func repeatedNames(in settings: [Setting], except listNames: Set<String>) -> [String] {
+        let values = Dictionary(grouping: settings.filter { !listNames.contains($0.name) }, by: \.name)
+        return values.filter { Set($0.value.map(\.text)).count > 1 }.keys.sorted()
     }
 
     private static func groups(of stages: [PlannedStage]) -> [SocketAddress] {

@@ -79,7 +79,12 @@ enum ShowWarnings {
             "channel \($0.name): every member of its tree can fetch all that its cache keeps, whatever rewind-from and "
                 + "the token's earliest time say"
         }
-        return onDemand + ofAccess + ofRewind + ofGateways + ofCaches
+        let ofLists = channels.flatMap { channel in
+            channel.plan.repeatedNames.map {
+                "channel \(channel.name): \($0) takes one value, so only the last counts"
+            }
+        }
+        return onDemand + ofAccess + ofRewind + ofGateways + ofCaches + ofLists
     }
 
     /// That of this service's key, which an earlier set-up has copied from the first service.

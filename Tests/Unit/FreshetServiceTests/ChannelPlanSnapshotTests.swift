@@ -70,6 +70,8 @@ func channelStages(_ settings: String) throws -> [PlannedStage] {
         ("channel { source: 'a.m3u', transcode: 'off' }", "fill-tracks", ["false"]),
         ("send input=a.mp4 to=rtp://239.77.1.1:5004", "subtitles", ["auto"]),
         ("channel { source: 'a.mp4', subtitles: 'b.srt' }", "subtitles", ["b.srt"]),
+        ("channel { source: 'a.mp4', subtitles: false }", "subtitles", ["off"]),
+        ("channel { source: 'a.mp4', subtitles: true }", "subtitles", ["auto"]),
         ("channel { source: 'a.mp4', transcode: 'all', 'subtitles-burn': 'de' }", "subtitles-burn", ["de"]),
         ("record source=a.mkv output=b.mkv", "subtitles", []),
     ])

@@ -56,6 +56,19 @@ import Testing
             warnings.count == 1 && warnings[0].hasPrefix("channel a: with on-demand, it records only while"))
     }
 
+    @Test func `a list for a setting with one value is named`() throws {
+        let service = try configuration(
+            """
+            { channels: { a: { source: ['a.mp4', 'b.mp4'], subtitles: ['de.srt', 'en.srt'], streams: ['v', 'a'],
+                ttl: [2, 2], to: 'rtp://239.77.1.1:5004', record: 'a.ts', segment: ['1m', '2m'] } } }
+            """)
+        #expect(
+            ShowWarnings.of(service.channels, in: service)
+                == ["subtitles", "segment"].map {
+                    "channel a: \($0) takes one value, so only the last counts"
+                })
+    }
+
     @Test func `the groups of renditions and all ports of a tree can clash`() throws {
         let warnings = try configuration(
             """
