@@ -288,6 +288,9 @@ class Checks:
         if self.is_excused("serve", "a rendition is too slow to compare"):
             return
         ahead = max(0, -self.recipe.sound_lag) + self.is_smoothed_stream
+        if habits and habits.grouping == "joined":
+            # A PES packet in front of the first keyframe may hold audio that is played after it.
+            ahead += repacking.LONGEST_JOINED_SECONDS
         yield from self.compare(
             "rendition", [reading], self.all_tracks, start=start, sound_start=start + ahead, has_languages=True
         )

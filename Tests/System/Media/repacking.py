@@ -17,6 +17,8 @@ SLICES = {H264: rb"[\x05\x25\x45\x65\x01\x21\x41\x61]", HEVC: rb"[\x00-\x3f]", M
 USER_DATA = {H264: b"\x06\x05", HEVC: b"\x4e\x01\x05", MPEG2: b"\xb2", MPEG4: b"\xb2"}
 ABSENT_PROGRAM = 999
 ABSENT_MAP_PID = 0x1F00
+# A PES packet must be whole when its first frame is due.
+LONGEST_JOINED_SECONDS = 0.5
 
 
 @dataclasses.dataclass
@@ -125,8 +127,8 @@ def regroup(units, grouping, chance):
             if (start := last.payload[-20:].rfind(b"\xff\xf1")) >= 0:
                 count = min(count, 19 - start)
             last.payload, unit.payload = last.payload[:-count], last.payload[-count:] + unit.payload
-        # A PES packet holds half a second at most, since it must be whole when its first frame is due.
-        is_free = not (unit.is_video and unit.is_keyframe) and transport.step(last.time, unit.time) + usual <= 45000
+        seconds = (transport.step(last.time, unit.time) + usual) / 90000
+        is_free = not (unit.is_video and unit.is_keyframe) and seconds <= LONGEST_JOINED_SECONDS
         if is_next and grouping == "joined" and is_free and len(last.payload) < 8000 and chance.random() < 0.5:
             last.payload += unit.payload
             last.slots += unit.slots
