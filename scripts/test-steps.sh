@@ -58,6 +58,8 @@ media_seeds=(101 239 244 251 267 282 421 444 695 967 9108 9267 11022 11161 27007
 # A last picture without a duration; an MP4 that begins without its audio; a join within a picture; video that resumes far
 # ahead; video that gains in a pause of the audio; late audio without a codec; and a film that begins after its subtitles.
 media_seeds+=(27007189 27008026 27008065 27008130 27008177 27008221 27008243)
+# The page plays a list with three sizes; VLC plays one whose audio states a language only at times.
+media_seeds+=(27008025 27008288)
 
 release_program=$PWD/.build/release/freshet
 test_program=(.build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing)
