@@ -82,12 +82,13 @@ private final class HLSSegmenter: FrameWriter {
     private func begin(_ next: MediaFormat) throws(StageError) {
         defer { format = next }
         if next.tracks.elementsEqual(format.tracks, by: { $0.isCoded(like: $1) }) { return }
-        // An encoder that restarts with other audio has sent its keyframe before that change is seen.
-        let keepsVideo =
-            next.tracks[0].isVideo && next.tracks[0] === format.tracks.first
-            && next.tracks.count <= format.tracks.count
-        let (cuts, video) = keepsVideo ? cutter.finishAtKeyframe() : (cutter.finish(isWhole: true), [])
-        try write(cuts)
+        let keepsVideo = next.tracks[0].isVideo && next.tracks[0] === format.tracks.first
+        // New audio has waited for the keyframe that comes next. An encoder that restarts with other audio has sent its
+        // keyframe before that change is seen.
+        let addsAudio = next.tracks.count > format.tracks.count
+        let (cuts, video) =
+            keepsVideo && !addsAudio ? cutter.finishAtKeyframe() : (cutter.finish(isWhole: true), [])
+        try write(cuts, endingAtKeyframe: keepsVideo && (addsAudio || !video.isEmpty))
         cutter = SegmentCutter()
         format = next
         for frame in video { try write(cutter.take(frame)) }
@@ -107,7 +108,8 @@ private final class HLSSegmenter: FrameWriter {
                 + "check the stream's bit rate and timestamps")
     }
 
-    private func write(_ cuts: [SegmentCutter<Sample>.Cut]) throws(StageError) {
+    private func write(_ cuts: [SegmentCutter<Sample>.Cut], endingAtKeyframe: Bool = false) throws(StageError)
+    {
         func shown(_ sample: Sample) -> Int64 { format.tracks[0].microseconds(sample.packet.pointee.pts) }
         for cut in cuts {
             let start = cut.times.lowerBound
@@ -125,7 +127,8 @@ private final class HLSSegmenter: FrameWriter {
                     index: cutCount, format: format, frames: cut.frames.map(\.payload), times: cut.times,
                     keyframeTime: keyframe.map(shown),
                     presentationEnd: cut.nextKeyframe.map(shown) ?? last.map { $0 + 1000 },
-                    sourceShift: cut.shift, shift: shift, isDiscontinuous: cut.isDiscontinuous))
+                    sourceShift: cut.shift, shift: shift, isDiscontinuous: cut.isDiscontinuous,
+                    endsAtKeyframe: cut.endsRun && endingAtKeyframe))
             cutCount += 1
         }
     }

@@ -16,6 +16,8 @@ struct SegmentCut {
     var sourceShift: Int64
     var shift: Int64
     var isDiscontinuous: Bool
+    /// True when only the audio changes behind it, at a keyframe. The pictures in front of that belong to it too.
+    var endsAtKeyframe = false
 
     var startsWithKeyframe: Bool { frames.first { $0.track == 0 }?.isKeyframe == true }
 }

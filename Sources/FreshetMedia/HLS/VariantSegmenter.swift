@@ -135,13 +135,14 @@ package final class VariantSegmenter: @unchecked Sendable {
             video.firstIndex { cut.times.contains(times($0).decode) } ?? video.firstIndex {
                 reach.contains(times($0).decode)
             } ?? video.count
+        let shownEnd = cut.presentationEnd.map { $0 + (cut.endsAtKeyframe ? CutLimits.gap : 0) }
         var last = reach.lowerBound
         let end = video[start...].firstIndex { frame in
             let (decode, shown) = times(frame)
             defer { last = decode }
             // At a variable frame rate, the last cut of a run may seem to last beyond the next run's keyframe.
             if frame.sample.isKeyframe, shown >= cut.presentationEnd ?? .max { return true }
-            return decode < last || (decode >= cut.times.upperBound && shown >= cut.presentationEnd ?? .min)
+            return decode < last || (decode >= cut.times.upperBound && shown >= shownEnd ?? .min)
         }
         return start..<(end ?? video.count)
     }

@@ -4,13 +4,7 @@ import Testing
 @testable import FreshetMedia
 
 @Suite struct VariantSegmenterTests {
-    @Test(arguments: [
-        "", "-g 75", "-x264-params bframes=2:b-adapt=0:open-gop=1 -g 50", "-output_ts_offset 95441.5",
-    ])
-    func `a rendition that begins later has the source's cuts, times and audio`(options: String) throws {
-        let clips = try Clips()
-        let stream = try Clips.read(
-            clips.show("a.ts", seconds: 10, "-b:v 300k -metadata:s:a language=deu \(options)"))
+    private func segment(_ stream: [UInt8]) throws -> (source: [HLSSegment], scaled: [HLSSegment]) {
         let scaler = RenditionScaler(try RenditionPlan.list("60p:50k"), try FFmpeg.load())
         for packet in TransportEdits.packets(stream) { try scaler.take(packet.span.bytes) }
         try scaler.finish()
@@ -30,7 +24,17 @@ import Testing
         try source.play(stream)
         try source.finish()
         variant.endVideo()
+        return (segments, scaled)
+    }
 
+    @Test(arguments: [
+        "", "-g 75", "-x264-params bframes=2:b-adapt=0:open-gop=1 -g 50", "-output_ts_offset 95441.5",
+    ])
+    func `a rendition that begins later has the source's cuts, times and audio`(options: String) throws {
+        let clips = try Clips()
+        let stream = try Clips.read(
+            clips.show("a.ts", seconds: 10, "-b:v 300k -metadata:s:a language=deu \(options)"))
+        let (segments, scaled) = try segment(stream)
         try #require(scaled.count >= 3)
         let common = segments.suffix(scaled.count)
         #expect(
@@ -44,6 +48,17 @@ import Testing
                 == Probe.lines(original, "frame=pts", streams: "v"))
         #expect(try Contents(own).audio == Contents(original).audio)
         #expect(try Probe.lines(own, "stream=codec_name", streams: "m:language:deu") == ["aac"])
+    }
+
+    @Test func `the B-frames of an open GOP stay where late audio begins`() throws {
+        let clips = try Clips()
+        let clip = try clips.show("a.ts", seconds: 14, "-b:v 300k -c:v mpeg2video -bf 2 -g 12")
+        let packets = try TransportEdits.packets(Clips.read(clip))
+        let stream = packets.enumerated().filter { $0 > packets.count / 2 || TransportEdits.pid($1) != 0x101 }
+        let (_, scaled) = try segment(stream.flatMap(\.element))
+        try #require(scaled.dropFirst().contains { $0.isDiscontinuous })
+        let steps = try Probe.steps("v", clips.write("scaled.ts", scaled.flatMap(\.bytes)))
+        #expect(steps.count > 200 && steps.allSatisfy { abs($0 - 0.04) < 0.001 })
     }
 
     @Test func `pictures that miss their cut are written in the next one`() throws {
