@@ -43,8 +43,11 @@ struct FragmentStart {
         let time = ffmpeg.calls.av_rescale_q(packet.pointee.dts, stream.pointee.time_base, .microseconds)
         first = min(first, time)
         latest = max(latest, time)
+        // The muxer checks a frame's time before it looks at the flag, so the frames of the other tracks must set that.
+        let isAnyLagging = lastTimes.indices.contains {
+            !isSilent[$0] && latest - lastTimes[$0] > FragmentStart.longestLag
+        }
         let last = exchange(&lastTimes[index], with: time)
-        let lag = latest - last
         if isOwed, !isSilent[index], stream.pointee.codecpar.pointee.codec_type == AVMEDIA_TYPE_VIDEO {
             // The muxer gives wrong times to pictures that begin before the guessed end of the first fragment.
             shortestStep = min(shortestStep, time - last)
@@ -52,7 +55,7 @@ struct FragmentStart {
             packet.pointee.duration = min(packet.pointee.duration, longest)
         }
         guard isSilent[index] else {
-            if !isOwed, lag > FragmentStart.longestLag { keepNextTimes() }
+            if !isOwed, isAnyLagging { keepNextTimes() }
             return
         }
         isSilent[index] = false
