@@ -18,7 +18,8 @@ import FreshetWire
 /// Wraps at 33 bits are unwrapped. A reference that goes back, stands under a discontinuity indicator, leaps
 /// by more than a second and four times what the rate lets expect, or implies more than 1 Gbit/s is a jump:
 /// the timeline goes on at the last rate and the new clock counts from there. In a stream of variable rate, only a leap of
-/// over ten seconds is one, since a still picture needs no bytes.
+/// over ten seconds is one, since a still picture needs no bytes. Nor is a step of under 10 ms one: the pictures that an edit
+/// list hides are that close, however large they are.
 struct PCRTimeline: Sendable {
     /// One reference: where it stands, what it says (wrapped), and where on the timeline that is.
     private struct Reference {
@@ -45,6 +46,8 @@ struct PCRTimeline: Sendable {
     /// A step longer than this needs it too while no rate is known, and at a variable rate.
     static let longestPause = 10 * MediaTime.ticksPerSecond
 
+    /// A reference that follows sooner, with too many bytes for that time, is ignored.
+    private static let shortStep = MediaTime.ticksPerSecond / 100
     /// The time that each part of a large frame takes: 10 ms.
     private static let largeFrameStep = MediaTime.ticksPerSecond / 100
 
@@ -79,9 +82,9 @@ struct PCRTimeline: Sendable {
         defer { hasLargeFrame = false }
         let step = ClockReference.step(from: last.value, to: value)
         let byteCount = position &- last.position
-        if step == 0, !isDiscontinuity { return false }
-        if isDiscontinuity || !isPlausible(step: step, byteCount: byteCount) {
-            return jump(to: value, at: position)
+        if isDiscontinuity { return jump(to: value, at: position) }
+        guard isPlausible(step: step, byteCount: byteCount) else {
+            return (0..<PCRTimeline.shortStep).contains(step) ? false : jump(to: value, at: position)
         }
         if !isVariable, rate.isKnown, case let expected = rate.ticks(for: byteCount) {
             isVariable = step > 2 &* expected || expected > 2 &* step

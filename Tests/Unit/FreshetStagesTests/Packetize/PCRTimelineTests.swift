@@ -62,6 +62,20 @@ import Testing
         expectConstant(made, bitRate: bitRate, tolerance: 3)
     }
 
+    @Test(arguments: [300, 27_000] as [Int64])
+    func `a large first frame that takes no time does not move the timeline`(step: Int64) {
+        let origin: Int64 = 27_000_000
+        var stream = MadeStream(seed: 21)
+        stream.reference(pid: 33, ticks: origin)
+        for _ in 0..<1000 { stream.payload(pid: 34) }
+        for index in 0..<50 as Range<Int64> {
+            stream.reference(pid: 33, ticks: origin + step + index * 27_000 * 20)
+            for _ in 0..<9 { stream.payload(pid: 34) }
+        }
+        let made = packetize(stream) { #expect($0.jumpCount == 0) }
+        #expect(made.infos.first?.mediaTime.ticks == origin)
+    }
+
     @Test func manyJumpsAndWrapsKeepTheTimeline() {
         let bitRate: Int64 = 15_000_000
         var random = PRNG(seed: 13)
