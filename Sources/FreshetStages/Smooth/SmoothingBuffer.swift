@@ -45,6 +45,8 @@ struct SmoothingBuffer: ~Copyable {
     private var lastTimed: Int64
     /// What is added to the times of the other packets.
     private var audioShift: Int64 = 0
+    /// The latest time for the packets of the PES packet that has begun last.
+    private var audioDeadline: (pid: UInt16, time: Int64)?
     /// For each PID, the `addedCount` of ``others`` after its last packet.
     private var lastCounts = [Int](repeating: 0, count: 8192)
 
@@ -123,12 +125,17 @@ struct SmoothingBuffer: ~Copyable {
                 let tolerance = 2 * SmoothingLimits.interval
                 let isNear = (-SmoothingLimits.longestLead...tolerance).contains(shift)
                 audioShift = isNear ? max(shift, -max(tolerance, advanceLimit)) : 0
-                if decodingTime != nil {
-                    hasAudio = true
-                    if isNear { others.advance(to: end + audioShift) }
+                audioDeadline = nil
+                if decodingTime != nil { hasAudio = true }
+                if let decodingTime, isNear {
+                    others.advance(to: end + audioShift)
+                    // Other muxers put several frames into a PES packet. Its end may leave an interval after its time.
+                    let deadline = max(end + audioShift, decodingTime - SmoothingLimits.interval)
+                    if !isRemuxed { audioDeadline = (packet.pid, deadline) }
                 }
             }
-            others.append(bytes, step: step, at: end + audioShift)
+            let deadline = audioDeadline.flatMap { $0.pid == packet.pid ? $0.time : nil } ?? .max
+            others.append(bytes, step: step, at: min(end + audioShift, deadline))
             lastCounts[Int(packet.pid)] = others.addedCount
         }
     }
