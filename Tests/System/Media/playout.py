@@ -21,6 +21,7 @@ SOUND_TOLERANCE = 0.033
 # What other audio may add to a join, and the B-frames to an end.
 JOIN_TOLERANCE = 0.11
 END_TOLERANCE = 0.25
+ALAC_FRAME_SECONDS = 4096 / 48000
 
 
 @dataclasses.dataclass
@@ -43,6 +44,12 @@ class Entry:
     @property
     def is_fitted(self):
         return not self.recipe or all(sound.codec in FITTED for sound in self.recipe.sounds)
+
+    @property
+    def join_tolerance(self):
+        """FFmpeg states no duration for the last frame of an MP4 that begins with an empty edit, so it counts as whole."""
+        has_long_end = self.recipe and self.recipe.offset and any(sound.codec == "alac" for sound in self.recipe.sounds)
+        return JOIN_TOLERANCE + ALAC_FRAME_SECONDS * bool(has_long_end)
 
 
 @dataclasses.dataclass
@@ -180,7 +187,7 @@ def differences(plan, reading):
     rest = reading.pictures
     beeps = [start for track in reading.tracks for start, _ in track.beeps]
     end = rest[-1][1]
-    # When the last entry has ended, and whether the next one must follow at once.
+    # When the last entry has ended, and that entry.
     former = None
     goal = None
     for entry, first, count, preroll in parts(plan):
@@ -206,12 +213,12 @@ def differences(plan, reading):
         if (error := max(abs(shown[1] - own[1] - shift) for shown, own in pairs)) > PICTURE_TOLERANCE:
             yield f"pictures of {entry.name} are moved by {error:.3f} s"
         if former:
-            is_exact = former[1] and entry.is_fitted and plan.form != "file"
-            if not -PICTURE_TOLERANCE < rest[0][1] - former[0] < (PICTURE_TOLERANCE if is_exact else JOIN_TOLERANCE):
+            is_exact = former[1].is_fitted and entry.is_fitted and plan.form != "file"
+            if not -PICTURE_TOLERANCE < rest[0][1] - former[0] < (PICTURE_TOLERANCE if is_exact else former[1].join_tolerance):
                 yield f"{entry.name} begins {rest[0][1] - former[0]:.3f} s after the end of the entry before"
         stop = min(pairs[-1][0][1], expected[min(count, len(pairs)) - 1][1] + shift)
         yield from sound_differences(entry, shift, beeps, rest[0][1], stop)
-        former = (pairs[-1][0][1] + entry.frame_span, entry.is_fitted)
+        former = (pairs[-1][0][1] + entry.frame_span, entry)
         rest = rest[len(pairs) :] if len(pairs) >= count else []
     else:
         if rest:
