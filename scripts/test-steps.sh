@@ -60,6 +60,8 @@ media_seeds=(101 239 244 251 267 282 421 444 695 967 9108 9267 11022 11161 27007
 media_seeds+=(27007189 27008026 27008065 27008130 27008177 27008221 27008243)
 # The page plays a list with three sizes; VLC plays one whose audio states a language only at times.
 media_seeds+=(27008025 27008288)
+# Audio that begins at an open GOP; a picture before a pause in an MP4; long PES packets of audio; and a trimmed MP4.
+media_seeds+=(27108032 27108281 27108347 27108553)
 
 release_program=$PWD/.build/release/freshet
 test_program=(.build/tests/debug/freshetPackageTests.xctest --testing-library swift-testing)
