@@ -17,9 +17,9 @@ import FreshetWire
 ///
 /// Wraps at 33 bits are unwrapped. A reference that goes back, stands under a discontinuity indicator, leaps
 /// by more than a second and four times what the rate lets expect, or implies more than 1 Gbit/s is a jump:
-/// the timeline goes on at the last rate and the new clock counts from there. In a stream of variable rate, only a leap of
-/// over ten seconds is one, since a still picture needs no bytes. Nor is a step of under 10 ms one: the pictures that an edit
-/// list hides are that close, however large they are.
+/// the timeline goes on at the last rate and the new clock counts from there. In a stream of variable rate,
+/// only a leap of over ten seconds is one, since a still picture needs no bytes. Nor is a step of under 10 ms
+/// one: the pictures that an edit list hides are that close, however large they are.
 struct PCRTimeline: Sendable {
     /// One reference: where it stands, what it says (wrapped), and where on the timeline that is.
     private struct Reference {

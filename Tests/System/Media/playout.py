@@ -214,7 +214,8 @@ def differences(plan, reading):
             yield f"pictures of {entry.name} are moved by {error:.3f} s"
         if former:
             is_exact = former[1].is_fitted and entry.is_fitted and plan.form != "file"
-            if not -PICTURE_TOLERANCE < rest[0][1] - former[0] < (PICTURE_TOLERANCE if is_exact else former[1].join_tolerance):
+            longest_gap = PICTURE_TOLERANCE if is_exact else former[1].join_tolerance
+            if not -PICTURE_TOLERANCE < rest[0][1] - former[0] < longest_gap:
                 yield f"{entry.name} begins {rest[0][1] - former[0]:.3f} s after the end of the entry before"
         stop = min(pairs[-1][0][1], expected[min(count, len(pairs)) - 1][1] + shift)
         yield from sound_differences(entry, shift, beeps, rest[0][1], stop)
