@@ -208,6 +208,30 @@ def firefox(company):
     watch(company, "firefox")
 
 
+def click(company):
+    """After a click on the seek bar in Firefox, the bar's time follows the picture."""
+    company.serve(SERVICE | {"channels": {"show": CHANNEL}})
+    _, start = publish(company)
+    wait_for_recording(company, start + 15)
+    viewer = Viewer(company, "firefox")
+    viewer.expect_live()
+    box = viewer.page.evaluate("document.querySelector('.seek input').getBoundingClientRect().toJSON()")
+    x, y = round(box["x"] + box["width"] / 4), round(box["y"] + box["height"] / 2)
+    # WebDriver's click on an element does not move a slider.
+    wait = {"type": "pause", "duration": 200}
+    actions = [{"type": "pointerMove", "x": x, "y": y - 100}, wait, {"type": "pointerMove", "x": x, "y": y}, wait,
+               {"type": "pointerDown", "button": 0}, wait, {"type": "pointerUp", "button": 0}]
+    viewer.page.select().call("WebDriver:PerformActions", actions=[{"type": "pointer", "id": "mouse", "actions": actions}])
+    viewer.until("the past", "document.querySelector('.distance').textContent")
+    times = set()
+
+    def has_shown_four_times():
+        times.add(viewer.page.evaluate("document.querySelector('.time').textContent"))
+        return len(times) >= 4
+
+    viewer.wait("the time to go on", has_shown_four_times)
+
+
 def radio(company):
     """Sound alone can be rewound. The controls have labels, and fit a narrow screen."""
     company.serve(SERVICE | {"channels": {"show": CHANNEL}})
@@ -330,7 +354,7 @@ def thin(company):
 
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    case = {each.__name__: each for each in (chromium, firefox, radio, hidden, gateway, thin)}[sys.argv[2]]
+    case = {each.__name__: each for each in (chromium, firefox, click, radio, hidden, gateway, thin)}[sys.argv[2]]
     with Company(sys.argv[1], 1) as opened:
         case(opened)
         opened.stop()

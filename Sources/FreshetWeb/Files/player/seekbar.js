@@ -45,6 +45,8 @@ export class SeekBar {
   /** The place of the pointer on the track. @type {number | undefined} */
   #pointedPlace;
   #isDragging = false;
+  /** The pointer's button has just been released. Firefox sends one more `input` then, and no `change`. */
+  #isReleasing = false;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #noticeTimer;
 
@@ -56,6 +58,7 @@ export class SeekBar {
     this.link.append(svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: LINK_ICON })));
     // The slider's steps serve assistive technology. A pointer chooses the time that the tooltip shows.
     slider.oninput = () => {
+      if (this.#isReleasing) return this.show(this.#past);
       if (this.#pointedPlace !== undefined && this.#isDragging) this.#point(this.#pointedPlace);
       else this.#choose(this.#past?.spans.timeAt(slider.valueAsNumber / STEP_COUNT));
     };
@@ -159,6 +162,8 @@ export class SeekBar {
   #endDrag(isHovering) {
     if (!this.#isDragging) return;
     this.#isDragging = false;
+    this.#isReleasing = true;
+    setTimeout(() => this.#isReleasing = false);
     this.commit();
     if (!isHovering) this.#point(undefined);
   }
