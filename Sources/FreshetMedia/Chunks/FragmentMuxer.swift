@@ -52,6 +52,9 @@ final class FragmentMuxer {
         guard time >= 0 else { return }
         if track.isVideo {
             let placed = videoTimes.place(time)
+            packet.pointee.pts = videoTimes.show(
+                at: packet.pointee.pts, movedBy: placed.time - time, isKeyframe: sample.isKeyframe)
+            packet.pointee.dts = placed.time
             return try write(sample, at: placed.time, duration: placed.duration)
         }
         let frameSize = Int64(track.parameters.pointee.frame_size)

@@ -7,6 +7,8 @@ struct VideoTimes {
     private var intervals: [Int64]
     private var lastTime: Int64?
     private var end: Int64?
+    /// When the frames so far have all been shown.
+    private var shownEnd = Int64.min
     private let longest: Int64
 
     /// Times for frames that are `interval` apart at first, and never expected to last more than `longest`.
@@ -16,12 +18,24 @@ struct VideoTimes {
     mutating func place(_ time: Int64) -> (time: Int64, duration: Int64) {
         if let lastTime, time > lastTime { intervals = intervals.suffix(4) + [min(time - lastTime, longest)] }
         lastTime = time
-        let interval = intervals.sorted()[(intervals.count - 1) / 2]
+        let interval = interval
         let start = end ?? time
         let duration = max(time + interval - start, interval / 4, 1)
         end = start + duration
         return (start, duration)
     }
+
+    /// When the frame that was just placed is shown. The source shows it at `time`, and it was moved by `shift`.
+    ///
+    /// A gap in the decoding times need not be one between the pictures, as where B-frames end. A keyframe that moved
+    /// into the pictures before it would make Chromium freeze until the next one.
+    mutating func show(at time: Int64, movedBy shift: Int64, isKeyframe: Bool) -> Int64 {
+        let shown = isKeyframe ? max(time + shift, min(time, shownEnd)) : time + shift
+        shownEnd = max(shownEnd, shown + interval)
+        return shown
+    }
+
+    private var interval: Int64 { intervals.sorted()[(intervals.count - 1) / 2] }
 }
 
 /// Puts audio frames end to end, and keeps them in step with their source's times. Browsers play by the count of samples,

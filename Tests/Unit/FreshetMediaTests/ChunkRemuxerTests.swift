@@ -178,6 +178,16 @@ private final class Chunked {
         #expect(zip(sounds, sounds.dropFirst()).allSatisfy { abs($1 - $0 - 1024 / 48000) < 0.001 })
     }
 
+    @Test func `a keyframe behind a gap in the decoding times is shown after the pictures before it`() throws
+    {
+        let clip = try clips.show("a.mp4", "-x264-params bframes=3:b-adapt=0:b-pyramid=normal")
+        let trimmed = try clips.make("cut.mp4", "-ss 0.1 -i \(clip) -c copy")
+        let runs = try Chunked(Clips.read(clips.send([clip, trimmed]).path)).runs
+        try #require(runs.count == 1)
+        let times = try Contents.times(video(runs[0]), 0).map(\.presentation)
+        #expect(try times[50] > #require(times[..<50].max()) + 0.03)
+    }
+
     @Test func `a run with other audio continues none`() throws {
         let first = try Clips.read(try clips.show("first.ts"))
         let other = try Clips.read(try clips.show("other.ts", size: "320x240", "-c:a ac3 -tables_version 1"))
