@@ -275,6 +275,9 @@ final class StreamFollower {
                 parameters.pointee.field_order = AV_FIELD_TT
             }
             if next.attributes.frameRate.num == 0 { next.attributes.frameRate = known.framerate }
+        } else if (known.width, known.height) != (before.width, before.height), known.framerate.num > 0 {
+            // Video of another size is another clip or encoder, which the former rate says nothing about.
+            next.attributes.frameRate = known.framerate
         }
         parameters.pointee.color_range = known.color_range
         parameters.pointee.color_space = known.colorspace

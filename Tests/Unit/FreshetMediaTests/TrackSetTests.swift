@@ -186,6 +186,15 @@ import Testing
         #expect(try Probe.pictures(files) == Probe.pictures(parts))
     }
 
+    @Test func `the file for another size states its own frame rate`() throws {
+        let parts = [try clips.show("one.ts"), try clips.show("two.ts", size: "320x240", "-r 50")]
+        let (files, _) = try record(try clips.join("in.ts", parts[0], parts[1]), "mkv")
+        #expect(
+            try files.flatMap { try Probe.lines($0, "stream=avg_frame_rate", streams: "v") } == [
+                "25/1", "50/1",
+            ])
+    }
+
     @Test func `at a constant rate the PCR stays exact across a new PMT version`() throws {
         let (source, _) = try changingFLV(size: "320x240", rate: 44100)
         var options = MediaInput.Options(location: source)
