@@ -39,6 +39,11 @@ package struct PipelineWarnings {
         for stage in stages {
             for claim in PortClaim.all(of: stage) { add(claim, of: owner) }
             found += missingFiles(of: stage) + unknownNames(of: stage)
+            if stage.has(.opensMedia),
+                let problem = SubtitleChoice(stage.text(ifAny: "subtitles")).problem(with: stage.sources)
+            {
+                found.append(problem)
+            }
             found += stage.kind.descriptor.rules?.warnings?(stage.arguments, stage.input) ?? []
             found += sharedGroups(of: stage, owner: owner)
             for folder in stage.arguments.texts(declared: .cacheFolder) {

@@ -17,8 +17,7 @@ final class InputOpener {
     private var reported = PassMemory<String, Void>()
     private var subtitleFinder = SubtitleFinder()
 
-    private static let subtitlesNeedOneFilm = StageError.usage(
-        "a file of subtitles needs one film as input; with a list or a folder, put film.srt beside each film")
+    private static let subtitlesNeedOneFilm = StageError.usage(SubtitleChoice.needsOneFilm)
 
     /// Checks `options`; opens nothing.
     init(_ options: MediaInput.Options) throws(StageError) {

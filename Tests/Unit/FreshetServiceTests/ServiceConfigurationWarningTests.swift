@@ -25,6 +25,7 @@ import Testing
             "a: { \(group), cache: 'c' }, b: { \(group), cache: './c/' }",
             "channel b: the cache ./c/ is also that of channel a"
         ),
+        ("a: { source: '.', subtitles: '/dev/null' }", "channel a: a file of subtitles needs one film"),
         ("a: 'missing.mp4'", "channel a: cannot read missing.mp4: No such file"),
         ("a: { \(group), tree: true, sign: 'missing.key' }", "cannot read the key file missing.key"),
         (
