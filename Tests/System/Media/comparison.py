@@ -40,9 +40,20 @@ def shift_of(part, source):
     shifts = [time - times[number] for number, time in part.pictures if number in times]
     if not shifts and part.tracks and source.tracks:
         originals = [beep for track in source.tracks if track.number == part.tracks[0].number for beep in track.beeps]
-        for start, length in part.tracks[0].beeps:
+        beeps = part.tracks[0].beeps
+        for start, length in beeps:
             shifts.append(start - min(originals, key=lambda beep: abs(beep[1] - length))[0])
+        # A beep's length tells its time, unless the part's start or end has cut it.
+        return min(shifts, key=lambda shift: overhang(beeps, originals, shift))
     return statistics.median_low(shifts or [0])
+
+
+def overhang(beeps, originals, shift):
+    """By how many seconds in all the `beeps` reach out of the `originals`, if they are later by `shift`."""
+    return sum(
+        min(max(0, first - (start - shift)) + max(0, start - shift + length - (first + whole)) for first, whole in originals)
+        for start, length in beeps
+    )
 
 
 def remove_repetition(part, following, source):
