@@ -51,6 +51,13 @@ class Plan:
     delay: float = 0
     pass_count: int = 1
 
+    @property
+    def is_heavy(self) -> bool:
+        """True if it takes more than a core: with a browser, or to transcode a list of pictures, which is HD."""
+        kinds = {entry.kind for entry in self.entries}
+        transcodes_hd = self.options == "--transcode all" and "picture" in kinds and "video" not in kinds
+        return transcodes_hd or "the page" in self.players
+
 
 def household() -> Plan:
     entries = [

@@ -133,8 +133,8 @@ def main():
         parser.error("give seeds, or --inputs with media files")
     outcomes = {name: set() for name in runs}
     for part in ["outputs"] if arguments.inputs else [arguments.only] if arguments.only else PARTS:
-        # A browser would keep the players of other seeds waiting.
-        alone = {name for name in runs if part == "players" and "the page" in steady.choose(name).players}
+        # A heavy seed would keep the players of other seeds waiting.
+        alone = {name for name in runs if part == "players" and steady.choose(name).is_heavy}
         with concurrent.futures.ThreadPoolExecutor(PARTS[part] * len(os.sched_getaffinity(0))) as pool:
             futures = {name: pool.submit(run, arguments, *each, part) for name, each in runs.items() if name not in alone}
         for name, each in runs.items():
