@@ -50,10 +50,11 @@ def shift_of(part, source):
 
 def overhang(beeps, originals, shift):
     """By how many seconds in all the `beeps` reach out of the `originals`, if they are later by `shift`."""
-    return sum(
-        min(max(0, first - (start - shift)) + max(0, start - shift + length - (first + whole)) for first, whole in originals)
-        for start, length in beeps
-    )
+    total = 0
+    for start, length in beeps:
+        time = start - shift
+        total += min(max(0, first - time) + max(0, time + length - (first + whole)) for first, whole in originals)
+    return total
 
 
 def remove_repetition(part, following, source):
