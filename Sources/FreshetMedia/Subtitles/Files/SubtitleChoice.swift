@@ -19,8 +19,9 @@ package enum SubtitleChoice: Equatable, Sendable {
 
     /// Why it cannot be used with `inputs`, as far as that shows without opening them.
     package func problem(with inputs: [String]) -> String? {
+        guard path != nil else { return nil }
         let hasSeveral =
             inputs.count > 1 || inputs.contains { FolderListing.isFolder($0) || Playlist.isNamedList($0) }
-        return path != nil && hasSeveral ? SubtitleChoice.needsOneFilm : nil
+        return hasSeveral ? SubtitleChoice.needsOneFilm : nil
     }
 }
