@@ -5,6 +5,8 @@
 struct VideoTimes {
     /// The intervals between the last frames. Their median is the next one's.
     private var intervals: [Int64]
+    /// The median of `intervals` when the last frame was placed.
+    private var interval: Int64 = 0
     private var lastTime: Int64?
     private var end: Int64?
     /// When the frames so far have all been shown.
@@ -18,7 +20,7 @@ struct VideoTimes {
     mutating func place(_ time: Int64) -> (time: Int64, duration: Int64) {
         if let lastTime, time > lastTime { intervals = intervals.suffix(4) + [min(time - lastTime, longest)] }
         lastTime = time
-        let interval = interval
+        interval = intervals.sorted()[(intervals.count - 1) / 2]
         let start = end ?? time
         let duration = max(time + interval - start, interval / 4, 1)
         end = start + duration
@@ -34,8 +36,6 @@ struct VideoTimes {
         shownEnd = max(shownEnd, shown + interval)
         return shown
     }
-
-    private var interval: Int64 { intervals.sorted()[(intervals.count - 1) / 2] }
 }
 
 /// Puts audio frames end to end, and keeps them in step with their source's times. Browsers play by the count of samples,
