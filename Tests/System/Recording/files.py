@@ -39,7 +39,8 @@ def picture_and_sound_change_together(live):
     make(live, "1.mp4", 2, options="-preset superfast")
     make(live, "2.mp4", 5, "320x180", 44100, "-preset superfast")
     for ending in ["mp4", "mkv"]:
-        receive(live, ["1.mp4", "2.mp4"], live.program, "record", GROUP, f"got.{ending}")
+        # By default, the sender would resample the second file's audio to the rate of the first.
+        receive(live, ["1.mp4", "2.mp4", "--transcode", "off"], live.program, "record", GROUP, f"got.{ending}")
         assert sorted(path.name for path in live.folder.glob(f"got*.{ending}")) == [f"got-2.{ending}", f"got.{ending}"]
         for name, original in [(f"got.{ending}", "1.mp4"), (f"got-2.{ending}", "2.mp4")]:
             assert len(packets(live, name, "v")) == len(packets(live, original, "v"))
