@@ -6,6 +6,7 @@ import re
 TREE_OPTIONS = "name|listen|wait-viewers|token|require-token|island|stripes|parity"
 PLAYER = r"""player( +)fullscreen=false( +(restart|source)=('[^']*'|"[^"]*"|\S+))*"""
 FORMER_PLAYER = r"exec-sink\1command='ffplay -loglevel error -autoexit -i -'"
+OVERRIDDEN = r"freshet: warning: channel a: (name|reconnect) takes one value, so only the last counts\n"
 MOVED = "relay lists and checks the options that it shares with its tree later than before"
 # A pattern for the subject, one for an entry of its help that has come (+) or gone (-), and the reason.
 HELP = [
@@ -36,6 +37,9 @@ def in_case(case, old, new):
     if (plain := re.sub(r" +subtitles=auto", "", new.output)) != new.output:
         new = dataclasses.replace(new, output=plain)
         return "a film's subtitles are sent" if old == new else in_case(case, old, new)
+    if case.subject == "channel" and (plain := re.sub(OVERRIDDEN, "", new.errors)) != new.errors:
+        new = dataclasses.replace(new, errors=plain)
+        return "a setting that tree or stay overrides gets a warning" if old == new else in_case(case, old, new)
     former = re.sub(PLAYER, FORMER_PLAYER, new.output)
     former = re.sub(r"(exec-sink .*?) +restart=true", r"\1", former)
     former = re.sub(r" +early=200ms", "", former)
