@@ -1,3 +1,4 @@
+import FreshetEngine
 import FreshetMedia
 import FreshetNet
 import Glibc
@@ -13,6 +14,7 @@ public enum Freshet {
         StandardStreams.complete()
         SafeText.learn(arguments: CommandLine.arguments)
         let exitStatus = CommandLineTool.run()
+        ProcessGroups.endAll()
         // An output's thread may still be in a name lookup or in libsrt, whose destructors must not run under it.
         if ProtocolOutput.isInUse {
             fflush(nil)

@@ -48,8 +48,9 @@ final class StopSignals: @unchecked Sendable {
             guard source.next() != nil else { continue }
             let now = MonotonicClock.now
             if let first {
-                if now - first >= StopSignals.debounceInterval { _exit(CommandLineTool.Status.failure) }
-                continue
+                guard now - first >= StopSignals.debounceInterval else { continue }
+                ProcessGroups.endAll()
+                _exit(CommandLineTool.Status.failure)
             }
             first = now
             MediaInterrupt.request()

@@ -214,6 +214,7 @@ package final class Service {
     private func abandon(_ reason: String) -> Never {
         resources.log.write(.error, reason)
         manager.report(reason)
+        ProcessGroups.endAll()
         _exit(1)
     }
 }

@@ -5,7 +5,7 @@ import Glibc
 /// Runs hook commands through the shell. Values go into the environment, never into the command.
 ///
 /// The hooks of one channel run one after another, in order. Nothing waits for them. A hook that passes its timeout
-/// gets SIGTERM and then SIGKILL, with its whole process group.
+/// gets SIGTERM and then SIGKILL, with its whole process group. What a hook leaves in the background runs until the service ends.
 final class HookRunner {
     private struct Hook {
         let command: String
@@ -15,12 +15,11 @@ final class HookRunner {
     }
 
     private struct Process {
-        let identifier: pid_t
+        let child: ChildProcess
         let hook: Hook
         let began: Instant
         /// When the group gets SIGKILL; `nil` before SIGTERM.
         var killDeadline: Instant?
-        var isReaped = false
     }
 
     /// Hooks that run at once, without the slow ones.
@@ -36,6 +35,8 @@ final class HookRunner {
     private static let defaultSegmentTimeout = Nanoseconds.seconds(3600)
     /// From SIGTERM to SIGKILL.
     private static let killTimeout = Nanoseconds.seconds(5)
+    /// A `stop` hook may send its notification in the background, just before the service ends.
+    private static let backgroundTimeout = Nanoseconds.seconds(5)
     /// The log is told when hooks of other channels have delayed a hook for this long.
     private static let delayWarningInterval = Nanoseconds.seconds(5)
 
@@ -44,6 +45,9 @@ final class HookRunner {
     private let log: (ServiceLog.Level, _ message: String, _ channel: String) -> Void
     private var waiting: [Hook] = []
     private var running: [Process] = []
+    /// Hooks that have exited and left processes running, and until when a service that stops waits for those.
+    private var background: [(child: ChildProcess, deadline: Instant)] = []
+    private var isBackgroundAwaited = false
     /// Since when the limits have kept hooks from starting, and whether that was logged.
     private var delay: (began: Instant, isLogged: Bool)?
 
@@ -51,8 +55,8 @@ final class HookRunner {
 
     convenience init(log: ServiceLog) { self.init { log.write($0, $1, channel: $2) } }
 
-    /// True when no hook runs or waits.
-    var isIdle: Bool { running.isEmpty && waiting.isEmpty }
+    /// True when no hook runs or waits, and what hooks have left in the background has had its time.
+    var isIdle: Bool { running.isEmpty && waiting.isEmpty && !isBackgroundAwaited }
 
     /// Queues `command` for `event` of `channel`. Each of `values` becomes the variable `FRESHET_` + its name.
     func add(_ command: String, channel: String, event: String, _ values: [String: String]) {
@@ -65,6 +69,8 @@ final class HookRunner {
     /// Collects the hooks that have ended, stops those past their timeout, and starts those whose turn it is.
     func advance(to now: Instant) {
         running = running.compactMap { supervise($0, at: now) }
+        background.removeAll { $0.child.hasGroupEnded() }
+        isBackgroundAwaited = background.contains { now < $0.deadline }
         var busy = Set(running.map(\.hook.channel))
         while let index = waiting.firstIndex(where: { !busy.contains($0.channel) }) {
             let quickCount = running.count { now - $0.began < HookRunner.slowInterval }
@@ -82,20 +88,17 @@ final class HookRunner {
     private func supervise(_ process: Process, at now: Instant) -> Process? {
         var process = process
         let hook = process.hook
-        var status: Int32 = 0
-        if !process.isReaped { process.isReaped = waitpid(process.identifier, &status, WNOHANG) != 0 }
         if let deadline = process.killDeadline {
             // The shell's children may outlive it.
-            if now >= deadline {
-                process.killDeadline = .distantFuture
-                if kill(-process.identifier, SIGKILL) == 0 {
-                    log(.warning, "the \(hook.event) hook did not end at SIGTERM and is killed", hook.channel)
-                }
-            }
-            let isGone = process.killDeadline == .distantFuture || kill(-process.identifier, 0) != 0
-            return process.isReaped && isGone ? nil : process
+            if process.child.hasGroupEnded() { return nil }
+            guard now >= deadline else { return process }
+            process.killDeadline = .distantFuture
+            process.child.signal(SIGKILL)
+            log(.warning, "the \(hook.event) hook did not end at SIGTERM and is killed", hook.channel)
+            return process
         }
-        if process.isReaped {
+        if let status = process.child.reap() {
+            background.append((process.child, now + HookRunner.backgroundTimeout))
             let end = status & 0x7F == 0 ? "status \(status >> 8 & 0xFF)" : "signal \(status & 0x7F)"
             log(status == 0 ? .debug : .warning, "the \(hook.event) hook ended with \(end)", hook.channel)
             return nil
@@ -104,7 +107,7 @@ final class HookRunner {
             timeout
             ?? (hook.event == "segment" ? HookRunner.defaultSegmentTimeout : HookRunner.defaultTimeout)
         if limit > .zero, now - process.began >= limit {
-            kill(-process.identifier, SIGTERM)
+            process.child.signal(SIGTERM)
             process.killDeadline = now + HookRunner.killTimeout
             let milliseconds = limit.count / 1_000_000
             let text = milliseconds % 1000 == 0 ? "\(milliseconds / 1000) s" : "\(milliseconds) ms"
@@ -134,8 +137,8 @@ final class HookRunner {
             !(["API_TOKEN"] + values.keys).contains { text.hasPrefix("FRESHET_\($0)=") }
         }
         do throws(StageError) {
-            let identifier = try ChildProcess.spawn(["/bin/sh", "-c", hook.command], environment: variables)
-            running.append(Process(identifier: identifier, hook: hook, began: now))
+            let child = try ChildProcess(["/bin/sh", "-c", hook.command], environment: variables)
+            running.append(Process(child: child, hook: hook, began: now))
         } catch { log(.warning, "the \(hook.event) hook failed: \(error)", hook.channel) }
     }
 }

@@ -101,7 +101,7 @@ struct FilterTests {
 
     @Test(arguments: [
         ("false", 1, "the filter exec failed: false exited with status 1"),
-        ("true", 0, "true has exited before the end of its input"),
+        ("true", 1, "true has written nothing"),
     ])
     func `a filter that dies is named, also before the first packet`(
         command: String, status: Int32, message: String
@@ -129,6 +129,20 @@ struct FilterTests {
         #expect(ended.status == status && ended.errors.contains(message), "\(ended)")
         // What came before the message is kept.
         if script.hasPrefix("cat;") { #expect(scratch.bytes("a.ts").starts(with: clip.dropLast(7 * 188))) }
+    }
+
+    @Test(arguments: [
+        ("cat >/dev/null", 1, "sh has written nothing"),
+        ("head -c 1 >/dev/null", 1, "sh has written nothing"),
+        ("head -c 18800", 0, "sh has exited before the end of its input"),
+    ])
+    func `a sender fails if its filter has written nothing`(script: String, status: Int32, message: String)
+        async throws
+    {
+        let ended = try await Freshet.run(
+            "send", TestMedia.clip("clip.ts"), "--pace", "off", "--to", Place.local().url(), "--filter",
+            "exec command='sh -c \"\(script)\"'")
+        #expect(ended.status == status && ended.errors.contains(message), "\(ended)")
     }
 
     @Test func `the pipeline is shown with its filter, whose text is taken as it is`() async throws {

@@ -50,10 +50,22 @@ import Testing
         try await finish(at: 35)
         #expect(lines.last == "a: the start hook did not end at SIGTERM and is killed")
         #expect(scratch.text("next") == "ran\n")
-        let path = "/proc/\(scratch.text("child").dropLast())/stat"
-        try await wait(for: "the end of the child", within: 60) {
-            (try? String(contentsOfFile: path, encoding: .utf8))?.contains(") Z ") ?? true
+        try await scratch.waitForEnd(of: "child")
+    }
+
+    @Test func `what a hook leaves in the background delays no other hook, and has no timeout`() async throws
+    {
+        runner.add("sleep 200 & echo $! >\(scratch.file("child"))", channel: "a", event: "start", [:])
+        runner.add("echo ran >\(scratch.file("next"))", channel: "a", event: "stop", [:])
+        try await wait(for: "the second hook", within: 60) {
+            advance(to: 0)
+            return scratch.text("next") == "ran\n"
         }
+        advance(to: 4)
+        #expect(!runner.isIdle)
+        try await finish(at: 5)
+        advance(to: 1000)
+        #expect(scratch.isRunning("child") && lines.isEmpty)
     }
 
     @Test func `a segment hook may run for minutes, and with a timeout of zero without limit`() async throws {

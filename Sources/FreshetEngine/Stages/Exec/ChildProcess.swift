@@ -1,15 +1,22 @@
 package import FreshetCore
 internal import Glibc
 
-/// Starts and ends programs.
-package enum ChildProcess {
-    /// Starts the first of `words` in a process group of its own, with no signal blocked. `input`, `output` and `errors`
-    /// become its standard streams, and it keeps the descriptors `inheriting` under their numbers. Without `environment` it
-    /// gets that of this process.
-    package static func spawn(
+/// A program in a process group of its own. When dropped, it is ended, and with it what it has started.
+package final class ChildProcess {
+    private let pid: pid_t
+    /// The status of `waitpid`, once ``reap()`` has found that the program has exited.
+    private(set) var exitStatus: Int32?
+    private var isKilled = false
+    /// The group has no members any more, so another process may have its number.
+    private var isGroupGone = false
+
+    /// Starts the first of `words`, with no signal blocked. `input`, `output` and `errors` become its standard streams, and
+    /// it keeps the descriptors `inheriting` under their numbers. Without `environment` it gets that of this process.
+    package init(
         _ words: [String], input: Int32? = nil, output: Int32? = nil, errors: Int32? = nil,
         inheriting: [Int32] = [], environment: [String]? = nil
-    ) throws(StageError) -> Int32 {
+    ) throws(StageError) {
+        ChildProcess.keepExitStatuses()
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
@@ -51,7 +58,45 @@ package enum ChildProcess {
             throw .failure("the program \(words[0]) cannot be started (\(String(cString: strerror(status))))")
         }
         for end in [input, output].compactMap({ $0 }) { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        return pid
+        self.pid = pid
+        ProcessGroups.add(pid)
+    }
+
+    deinit {
+        if !isGroupGone { ProcessGroups.end([pid]) }
+    }
+
+    /// A process inherits that SIGCHLD is ignored. The kernel would then discard the exit status of each child.
+    private static func keepExitStatuses() {
+        var action = sigaction()
+        sigaction(SIGCHLD, nil, &action)
+        let handler = unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self)
+        if handler == unsafeBitCast(SIG_IGN, to: Int.self) { Glibc.signal(SIGCHLD, SIG_DFL) }
+    }
+
+    /// Returns the status of `waitpid` once the program has exited. It is 0 if other code has reaped the program.
+    package func reap() -> Int32? {
+        var status: Int32 = 0
+        if exitStatus == nil, waitpid(pid, &status, WNOHANG) != 0 { exitStatus = status }
+        return exitStatus
+    }
+
+    /// True when the program has exited, and so has everything that it started in its group.
+    package func hasGroupEnded() -> Bool {
+        if isGroupGone { return true }
+        guard reap() != nil else { return false }
+        // A killed orphan stays in the group until its new parent reaps it, which may never happen.
+        if ProcessGroups.hasMembers(pid), !isKilled { return false }
+        ProcessGroups.remove(pid)
+        isGroupGone = true
+        return true
+    }
+
+    /// Sends the signal `number` to the program and to what it has started.
+    package func signal(_ number: Int32) {
+        guard !isGroupGone else { return }
+        kill(-pid, number)
+        if number == SIGKILL { isKilled = true }
     }
 
     /// The variables of this process, each as `NAME=value`.
@@ -59,21 +104,6 @@ package enum ChildProcess {
         var variables: [String] = []
         while let entry = environ[variables.count] { variables.append(String(cString: entry)) }
         return variables
-    }
-
-    /// Ends a program and what it has started, by force after a second.
-    static func terminate(_ pid: pid_t) {
-        kill(-pid, SIGTERM)
-        var status: Int32 = 0
-        var waited = 0
-        while waitpid(pid, &status, WNOHANG) == 0 && waited < 200 {
-            usleep(5000)
-            waited += 1
-        }
-        if waited == 200 {
-            kill(-pid, SIGKILL)
-            waitpid(pid, &status, 0)
-        }
     }
 
     /// What the `status` of `waitpid` says about the program `name`; `nil` if that has ended well.

@@ -17,7 +17,7 @@ final class ChildProgram {
     /// may give nothing, before it is not heard any more.
     private static let stuckInterval = Nanoseconds.milliseconds(500)
     /// How long a program may take to end after its input was closed, before the user is notified that it is waited for; or
-    /// it is told to end, once the end was requested.
+    /// it is told to end, once the end was requested. What it has started and left behind is told to end then in any case.
     private static let noticeTimeout = Nanoseconds.seconds(5)
     /// How long it may take from then on, before it is ended.
     private static let terminationTimeout = Nanoseconds.seconds(2)
@@ -26,8 +26,8 @@ final class ChildProgram {
     let name: String
     private let isFramed: Bool
     let poller: SharedPoller
+    private let process: ChildProcess
     // Unchecked exclusivity: the program belongs to one stage on one thread.
-    private var pid: pid_t
     private var inputPipe: Int32 = -1
     private var outputPipe: Int32 = -1
     @exclusivity(unchecked) private var pendingInput: FixedRing<Packet>
@@ -44,7 +44,7 @@ final class ChildProgram {
     private var isEndRequested = false
     /// The user was notified that the program is waited for.
     private var isWaitReported = false
-    private(set) var exitStatus: Int32?
+    private var hasExited = false
     /// What the program's output inherits from its input: the source, and how that delivers.
     @exclusivity(unchecked) private var inherited = PacketInfo()
     /// The program has closed its output.
@@ -63,7 +63,7 @@ final class ChildProgram {
         self.poller = poller
         let toChild = try input ? Pipe() : nil
         let fromChild = try output ? Pipe() : nil
-        pid = try ChildProcess.spawn(words, input: toChild?.readEnd, output: fromChild?.writeEnd)
+        process = try ChildProcess(words, input: toChild?.readEnd, output: fromChild?.writeEnd)
         if let toChild {
             close(toChild.readEnd)
             inputPipe = toChild.writeEnd
@@ -81,10 +81,10 @@ final class ChildProgram {
     deinit {
         if inputPipe >= 0 { close(inputPipe) }
         if outputPipe >= 0 { close(outputPipe) }
-        if exitStatus == nil { ChildProcess.terminate(pid) }
     }
 
     var pollDescriptor: Int32 { poller.number }
+    var exitStatus: Int32? { process.exitStatus }
 
     private struct Pipe {
         var readEnd: Int32
@@ -266,13 +266,18 @@ final class ChildProgram {
         // Without this, a program that has died would be noticed only at the next packet.
         if hasClosedOutput, hasClosedInput { breakInput(context.now) }
         if inputPipe >= 0 || (outputPipe >= 0 && !context.isStopping) { return false }
-        if exitStatus == nil { reap(context: &context) }
-        guard let status = exitStatus else { return false }
+        guard let status = process.reap() else {
+            waitForProgram(context: &context)
+            return false
+        }
         if outputPipe >= 0 { breakStuckOutput(context.now) }
         if outputPipe >= 0 { return false }
-        if isCutShort { return true }
-        if let failure = ChildProcess.failure(of: name, status: status) { throw .failure(failure) }
-        return true
+        if !isCutShort, let failure = ChildProcess.failure(of: name, status: status) {
+            throw .failure(failure)
+        }
+        if process.hasGroupEnded() { return true }
+        waitForGroup(context: &context)
+        return false
     }
 
     /// True when the pipe to the program is open here, and closed at the other end.
@@ -303,32 +308,39 @@ final class ChildProgram {
         }
     }
 
-    /// Takes note of the exit status if the program has ended. When its time is over, it is hurried if the end was
-    /// requested.
-    private func reap(context: inout StageContext) {
-        var status: Int32 = 0
-        if waitpid(pid, &status, WNOHANG) == pid {
-            exitStatus = status
-            return
-        }
-        if context.now >= lastMove
-            + (isEndRequested ? ChildProgram.terminationTimeout : ChildProgram.noticeTimeout)
-        {
-            if context.isStopping {
-                hurry(context.now)
-            } else if !isWaitReported {
-                isWaitReported = true
-                context.report(.notice("waiting for \(name) to exit; press Ctrl-C to stop it"))
-            }
-        }
+    private func isOverdue(_ now: Instant) -> Bool {
+        now >= lastMove + (isEndRequested ? ChildProgram.terminationTimeout : ChildProgram.noticeTimeout)
+    }
+
+    /// When the program's time is over, it is hurried if the end was requested.
+    private func waitForProgram(context: inout StageContext) {
         nextDeadline = context.now + ChildProgram.reapInterval
+        guard isOverdue(context.now) else { return }
+        if context.isStopping {
+            isCutShort = true
+            hurry(context.now)
+        } else if !isWaitReported {
+            isWaitReported = true
+            context.report(.notice("waiting for \(name) to exit; press Ctrl-C to stop it"))
+        }
+    }
+
+    /// What the program has left behind gets some time, because it may still be writing the rest of the stream.
+    private func waitForGroup(context: inout StageContext) {
+        nextDeadline = context.now + ChildProgram.reapInterval
+        if !hasExited, !context.isStopping { lastMove = context.now }
+        hasExited = true
+        guard isOverdue(context.now) else { return }
+        if !isEndRequested {
+            context.report(.notice("\(name) has exited, so the processes that it left running are stopped"))
+        }
+        hurry(context.now)
     }
 
     /// Tells the program and what it has started to end; the second time it ends them.
     private func hurry(_ now: Instant) {
-        kill(-pid, isEndRequested ? SIGKILL : SIGTERM)
+        process.signal(isEndRequested ? SIGKILL : SIGTERM)
         isEndRequested = true
-        isCutShort = true
         lastMove = now
     }
 }

@@ -109,6 +109,7 @@ public struct ExecStage: Stage, ~Copyable {
         let wasEnding = context.isStopRequested || context.isStopping
         try child.endWithProgram(&input, context: &context)
         if context.isStopRequested, !wasEnding, let name = child.program?.name {
+            try outputCheck?.requireOutput()
             context.report(.notice("\(name) has exited before the end of its input, so the stream ends here"))
         }
     }
@@ -120,7 +121,7 @@ public struct ExecStage: Stage, ~Copyable {
         child.program?.closeInput(context.now)
         try read(into: &output, context: &context)
         guard try child.hasEnded(context: &context) else { return false }
-        outputCheck?.finish(context: &context)
+        if context.counters[.bytesIn] > 0 { try outputCheck?.requireOutput() }
         return true
     }
 

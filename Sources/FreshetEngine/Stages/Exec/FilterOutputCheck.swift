@@ -11,8 +11,8 @@ struct FilterOutputCheck {
     private var unsyncedCount = 0
     /// When the program got its first packet.
     private var firstInput: Instant?
-    /// It has written something, or the user has been told that it has not.
-    private var isSilenceOver = false
+    private var hasWritten = false
+    private var isSilenceReported = false
 
     init(program: String) { self.program = program }
 
@@ -20,8 +20,8 @@ struct FilterOutputCheck {
     mutating func check(_ output: inout PacketBatch, from first: Int, context: inout StageContext)
         throws(StageError)
     {
-        if output.count > first { isSilenceOver = true }
-        if !isSilenceOver, context.counters[.bytesIn] > 0 { checkSilence(context: &context) }
+        if output.count > first { hasWritten = true }
+        if !hasWritten, !isSilenceReported, context.counters[.bytesIn] > 0 { checkSilence(context: &context) }
         for index in first..<output.count where !isSynchronised(output[index]) {
             while output.count > index { _ = output.popLast() }
             throw .failure(
@@ -29,9 +29,13 @@ struct FilterOutputCheck {
         }
     }
 
-    /// Tells the user if the program has ended without any output.
-    mutating func finish(context: inout StageContext) {
-        if !isSilenceOver, context.counters[.bytesIn] > 0 { reportSilence(context: &context) }
+    /// Throws if the program, which has ended, has written nothing.
+    func requireOutput() throws(StageError) {
+        if !hasWritten { throw .failure(silenceMessage) }
+    }
+
+    private var silenceMessage: String {
+        "\(program) has written nothing; it must write the stream to standard output, and flush it"
     }
 
     private mutating func isSynchronised(_ packet: borrowing Packet) -> Bool {
@@ -48,13 +52,8 @@ struct FilterOutputCheck {
     private mutating func checkSilence(context: inout StageContext) {
         let start = firstInput ?? context.now
         firstInput = start
-        if context.now - start >= FilterOutputCheck.silenceTimeout { reportSilence(context: &context) }
-    }
-
-    private mutating func reportSilence(context: inout StageContext) {
-        isSilenceOver = true
-        context.report(
-            .notice(
-                "\(program) has written nothing; it must write the stream to standard output, and flush it"))
+        guard context.now - start >= FilterOutputCheck.silenceTimeout else { return }
+        isSilenceReported = true
+        context.report(.notice(silenceMessage))
     }
 }

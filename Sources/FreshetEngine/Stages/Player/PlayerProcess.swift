@@ -1,5 +1,4 @@
 internal import FreshetCore
-internal import Glibc
 
 /// A player that runs, with its sockets for commands, messages and the stream. When dropped, it is ended.
 final class PlayerProcess {
@@ -12,14 +11,14 @@ final class PlayerProcess {
     }
 
     let player: Player
+    /// Declared before the sockets, so that the player is ended before they close.
+    private let process: ChildProcess
     /// Commands go to the player by this socket, and answers come back.
     let control: PlayerSocket
     private let messages: PlayerSocket
     /// Each load takes the other socket, so that the player gets no rest of the stream before.
     private let streams: [PlayerSocket]
     private var loadCount = 0
-    private let pid: pid_t
-    private var isReaped = false
     private var lastMessage: String?
 
     /// Starts `player`. `poller` becomes readable when the player writes.
@@ -36,14 +35,10 @@ final class PlayerProcess {
             case .vlc: control.playerEnd
             case .ffplay: streams[0].playerEnd
             }
-        pid = try ChildProcess.spawn(
+        process = try ChildProcess(
             player.words(window: window, control: control.playerEnd), input: input,
             output: player == .vlc ? control.playerEnd : messages.playerEnd, errors: messages.playerEnd,
             inheriting: ([control] + streams).map(\.playerEnd), environment: player.environment)
-    }
-
-    deinit {
-        if !isReaped { ChildProcess.terminate(pid) }
     }
 
     /// True once the player has been given a stream.
@@ -86,9 +81,7 @@ final class PlayerProcess {
 
     /// Returns the player's end, once it has exited.
     func reap() -> End? {
-        var status: Int32 = 0
-        guard !isReaped, waitpid(pid, &status, WNOHANG) == pid else { return nil }
-        isReaped = true
+        guard process.exitStatus == nil, let status = process.reap() else { return nil }
         if let end = readMessages() { return end }
         // mpv exits with 4 when it is asked to end by a signal, and ffplay with 123.
         let isAsked = status >> 8 == (player == .mpv ? 4 : 123) || ChildProcess.wasAskedToEnd(status)

@@ -155,10 +155,10 @@ private final class ExecBench {
         let scratch = try Scratch()
         let command = "sleep 77 & echo $! >\(scratch.file("left"))"
         let bench = try ExecBench(ExecStage.self, "sh -c \"\(command)\"")
-        try await wait(for: "a program of the program's") { scratch.text("left").hasSuffix("\n") }
-        defer { if let left = pid_t(scratch.text("left").dropLast()) { kill(left, SIGKILL) } }
+        try await scratch.waitForStart(of: "left")
         bench.stage.context.isStopping = true
-        #expect(try bench.isDone(inStepsOf: .milliseconds(10)))
+        #expect(try bench.isDone(inStepsOf: .milliseconds(100)))
+        try await scratch.waitForEnd(of: "left")
     }
 
     /// The second program does not listen when it is told to end.
@@ -169,13 +169,27 @@ private final class ExecBench {
         let scratch = try Scratch()
         let command = "\(beginning) sleep 77 & echo $! >\(scratch.file("started")); wait"
         let bench = try ExecBench(ExecSinkStage.self, "sh -c \"\(command)\"")
-        try await wait(for: "a program of the program's") { scratch.text("started").hasSuffix("\n") }
+        try await scratch.waitForStart(of: "started")
         bench.stage.context.isStopping = true
         #expect(try bench.isDone(inStepsOf: .milliseconds(100)))
-        let status = "/proc/\(scratch.text("started").dropLast())/stat"
-        try await wait(for: "the end of what the program has started") {
-            // It may wait for somebody to take note of its end.
-            (try? String(contentsOfFile: status, encoding: .utf8))?.contains(") Z ") ?? true
-        }
+        try await scratch.waitForEnd(of: "started")
+    }
+
+    @Test(arguments: ["", "trap '' TERM;"])
+    func `what a program leaves running has time to finish, and is then stopped with a notice`(
+        beginning: String
+    ) async throws {
+        let scratch = try Scratch()
+        let command =
+            "\(beginning) sleep 77 & echo $! >\(scratch.file("left")); echo $$ >\(scratch.file("sh"))"
+        let bench = try ExecBench(ExecSinkStage.self, "sh -c \"\(command)\"")
+        try await scratch.waitForStart(of: "sh")
+        try await scratch.waitForEnd(of: "sh")
+        for _ in 0..<4 { #expect(try !bench.turn(after: .seconds(1))) }
+        #expect(scratch.isRunning("left"))
+        #expect(try bench.isDone(inStepsOf: .milliseconds(100)))
+        let noticeCount = bench.stage.context.events.count
+        #expect(noticeCount == 1)
+        try await scratch.waitForEnd(of: "left")
     }
 }
