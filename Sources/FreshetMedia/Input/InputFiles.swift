@@ -8,6 +8,10 @@ import Glibc
 package struct InputFiles {
     /// FFmpeg's protocols that read another URL.
     private static let wrappers = ["file:", "async:", "cache:", "crypto:", "crypto+", "hls+", "concatf:"]
+    /// So many bytes of a file show whether it may be a list.
+    private static let headByteCount = 16 << 10
+    /// Twice the longest path. Only a list that says what it is may have longer lines.
+    private static let lineByteLimit = 8 << 10
     private let rule: FileRule
     private var uses: [FileIdentity: FileInUse] = [:]
     private var folders: Set<FileIdentity> = []
@@ -94,20 +98,37 @@ package struct InputFiles {
         return url[colon...].dropFirst()
     }
 
-    /// The lines of the file at `path`; none unless it is text.
-    private static func lines(of path: String) -> [Substring] {
+    /// The lines of the file at `path`; none unless it may be a list. Only the head of any other file is read.
+    static func lines(of path: String) -> [Substring] {
         let descriptor = NamedPipe.openAtOnce(path, O_RDONLY)
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }
         var bytes: [UInt8] = []
+        append(from: descriptor, to: &bytes, upTo: headByteCount)
+        guard isLikeList(bytes) || Playlist.kind(head: Array(bytes.prefix(4096)), location: path) != nil
+        else { return [] }
+        append(from: descriptor, to: &bytes, upTo: Playlist.byteLimit)
+        return TextFile.lines(bytes)
+    }
+
+    private static func append(from descriptor: Int32, to bytes: inout [UInt8], upTo limit: Int) {
         var chunk = [UInt8](repeating: 0, count: 4096)
-        while bytes.count < Playlist.byteLimit {
+        while bytes.count < limit {
             let count = read(descriptor, &chunk, chunk.count)
             if count <= 0 { break }
             bytes += chunk[..<count]
-            if bytes.count == count, TextDecoder.decode(bytes).utf8.contains(where: { $0 < 9 }) { return [] }
         }
-        return TextFile.lines(bytes)
+    }
+
+    /// False if `head` has control characters, or a line that is too long for a name. Null packets and raw pictures
+    /// have no zero bytes, so those alone do not tell media from text.
+    private static func isLikeList(_ head: [UInt8]) -> Bool {
+        let text = Array(TextDecoder.decode(head).utf8)
+        // Some editors of DOS end a file with 0x1A.
+        if text.contains(where: { $0 < 0x20 && !(9...13).contains($0) && $0 != 0x1A }) { return false }
+        // XML may be a single line.
+        if text.first(where: { $0 > 0x20 }) == UInt8(ascii: "<") { return true }
+        return text.split { $0 == 10 || $0 == 13 }.allSatisfy { $0.count <= lineByteLimit }
     }
 
     /// What a line of an M3U, HLS, PLS, concat or DASH list may name.

@@ -33,6 +33,25 @@ import Testing
         try reserve("d/a 1.ts")
     }
 
+    /// Null packets, and white raw video.
+    @Test(arguments: [
+        ([], [0x47, 0x1F, 0xFF, 0x10] + [UInt8](repeating: 0xFF, count: 184)),
+        (Array("YUV4MPEG2 W1280 H720 F25:1\nFRAME\n".utf8), [UInt8](repeating: 235, count: 188)),
+    ])
+    func `media without a zero byte are not read as a list`(start: [UInt8], piece: [UInt8]) throws {
+        let clips = try Clips()
+        try Data(start + repeatElement(piece, count: 200).joined()).write(to: URL(filePath: clips.path("a")))
+        #expect(InputFiles.lines(of: clips.path("a")).isEmpty)
+    }
+
+    @Test(arguments: [("#EXTM3U\n#", "\0"), ("#EXTM3U\n#", "x"), ("<MPD ", "x"), ("", "x\n")])
+    func `a long list is read to its end, whatever its comments have`(start: String, piece: String) throws {
+        let clips = try Clips()
+        let text = start + String(repeating: piece, count: 20_000) + "\nlast.ts"
+        try Data(text.utf8).write(to: URL(filePath: clips.path("a")))
+        #expect(InputFiles.lines(of: clips.path("a")).last == "last.ts")
+    }
+
     @Test func `an output that becomes an input before its first write is not emptied`() throws {
         let clips = try Clips()
         try Data("old".utf8).write(to: URL(filePath: clips.path("a")))
