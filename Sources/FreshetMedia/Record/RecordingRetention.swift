@@ -138,7 +138,7 @@ struct RecordingRetention {
         guard !spared.entries.isEmpty else { return }
         let files = RecordedFile.countText(spared.entries.count, byteCount: spared.byteCount)
         notices.append(
-            "\(isAgeDoubtful ? limits.ageName : "keep-size") may be a slip, so it does not delete the \(files) that "
+            "\(isAgeDoubtful ? limits.ageName : "keep-size") may be a typo, so it does not delete the \(files) that "
                 + "were recorded under other limits; write one of more than a segment, such as "
                 + (isAgeDoubtful ? "30d or 90min" : "50GB"))
     }
