@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetNet
+import TestSupport
 import Testing
 
 /// One after the other: they use the same ports.
@@ -27,11 +28,16 @@ import Testing
         #expect(found.hopCount == 1 && found.routers.isEmpty)
     }
 
-    @Test func `a host that does not answer leaves the list empty, and nothing waits for it`() throws {
+    @Test func `a host that does not answer leaves the list empty, and nothing waits for it`() async throws {
         // Somebody listens at each port, so nobody says that the datagrams ended there.
         var listeners: [Listener] = []
-        for hop in 1...3 {
-            listeners.append(try Listener(port: RouteProbe.firstPort + UInt16(hop)))
+        for port in RouteProbe.firstPort + 1...RouteProbe.firstPort + 3 {
+            // The kernel may have given the port to another test as an ephemeral one.
+            try await wait(for: "port \(port)", within: 300) {
+                guard let listener = try? Listener(port: port) else { return false }
+                listeners.append(listener)
+                return true
+            }
         }
         let address = try #require(SocketAddress("127.0.0.1", port: 9))
         var probe = try RouteProbe(to: address, hopCount: 3)
