@@ -164,12 +164,14 @@ struct SegmentList {
     func byteCount(of times: Range<Int64>, for view: RewindView) -> Int64 {
         let first = max(0, firstIndex { $0.start > times.lowerBound } - 1)
         return segments[first...].prefix { $0.start < times.upperBound }.reduce(0) { sum, segment in
-            let whole = segment.spans.reduce(0) { $0 + $1.end - $1.start }
+            let whole: Int64 = segment.spans.reduce(0) { $0 + $1.end - $1.start }
             let part: Int64 = segment.spans.reduce(0) { sum, span in
                 let start = max(span.start, times.lowerBound, view.since(isOpen: span.isOpen))
                 return sum + max(start, min(span.end, times.upperBound)) - start
             }
-            return sum + Int64(Double(segment.byteCount) * Double(part) / Double(max(1, whole)))
+            let weighted: Double = Double(segment.byteCount) * Double(part)
+            let share = Int64(weighted / Double(max(1, whole)))
+            return sum + share
         }
     }
 

@@ -59,7 +59,7 @@ import Testing
 
     @Test func `repetitions keep a track under 50 kbit a second, and a long cue within a decoder's time-out`()
     {
-        let dialogue = (0..<100).map { (start: Int64($0) * 4000, end: Int64($0) * 4000 + 3500) }
+        let dialogue = stride(from: Int64(0), to: 400_000, by: 4000).map { (start: $0, end: $0 + 3500) }
         let sent = play(dialogue, seconds: 400, byteCount: 11_000).sent
         #expect((35_000..<50_000).contains(sent.reduce(0) { $0 + $1.byteCount } * 8 / 400))
         let pictures = play([(0, 100_000)], seconds: 100, byteCount: 200_000).sent.filter {
@@ -71,7 +71,7 @@ import Testing
     }
 
     @Test func `an animation is thinned out to a decoder's rate`() {
-        let frames = (0..<750).map { (start: Int64($0) * 40, end: Int64($0) * 40 + 40) }
+        let frames = stride(from: Int64(0), to: 30_000, by: 40).map { (start: $0, end: $0 + 40) }
         let (sent, isOverloaded) = play(frames, seconds: 32, byteCount: 20_000)
         #expect(isOverloaded && sent.reduce(0) { $0 + $1.byteCount } * 8 / 32 < 440_000)
         #expect(sent.last { $0.shown != nil }?.shown == [])

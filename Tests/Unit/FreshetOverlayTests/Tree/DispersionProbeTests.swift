@@ -65,7 +65,8 @@ import Testing
         let found = run(&node) { node, nonce, count, now in
             for index in 0..<count { answer(&node, nonce, index, 5_000 + UInt64(index) * 1_228_000, at: now) }
         }
-        #expect(found.bursts == [500, 1_500, 2_500].map { .zero + .milliseconds($0) })
+        let times: [Instant] = [500, 1_500, 2_500].map { Instant.zero + Nanoseconds.milliseconds($0) }
+        #expect(found.bursts == times)
         #expect(found.kilobits == 8_000)
     }
 

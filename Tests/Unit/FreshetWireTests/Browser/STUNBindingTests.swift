@@ -7,7 +7,10 @@ import Testing
 
     private func bytes(_ hex: String) -> [UInt8] {
         let digits = hex.compactMap(\.hexDigitValue)
-        return stride(from: 0, to: digits.count, by: 2).map { UInt8(digits[$0] * 16 + digits[$0 + 1]) }
+        return stride(from: 0, to: digits.count, by: 2).map { (index: Int) -> UInt8 in
+            let high: Int = digits[index] * 16
+            return UInt8(high + digits[index + 1])
+        }
     }
 
     /// The attributes are those of RFC 5769 §2.2 and §2.3.
