@@ -4,10 +4,14 @@
 # Prints how far the build or the tests that write LOG are.
 describe_progress() {
     awk '
-        /Test .* (passed|failed) after/ && !/Test run with/ { tests++ }
+        /Test .* started\.$/ && !/ Test (case|run) / { started++ }
+        /Test .* (passed|failed) after/ && !/ Test (case|run) / { done++ }
         $2 == "Compiling" && $4 ~ /\.swift$/ && !seen[$3]++ { modules++; last = $3 }
+        # A step such as release-build runs a script that prints progress lines itself.
+        { inner = sub(/^   [a-z-]+, [0-9]+ s: /, "") ? $0 : "" }
         END {
-            if (tests) print "tests done: " tests
+            if (inner) print inner
+            else if (started) print "tests done: " done + 0 " of " started " started"
             else if (modules) print "modules compiled: " modules ", the latest is " last
             else print "running"
         }' "$1"

@@ -47,6 +47,27 @@ struct ScriptTests {
         #expect(shown.errorLines.count == 1, "\(shown)")
     }
 
+    @Test(arguments: [
+        (
+            "◇ Test run started.\n◇ Test a() started.\n◇ Test case passing 1 started.",
+            "tests done: 0 of 1 started"
+        ),
+        (
+            "◇ Test a() started.\n◇ Test b() started.\n✔ Test a() passed after 1 s.",
+            "tests done: 1 of 2 started"
+        ),
+        ("[2/9] Compiling Wire A.swift", "modules compiled: 1, the latest is Wire"),
+        ("build: compiling\n   build, 20 s: modules compiled: 3", "modules compiled: 3"),
+    ])
+    func `progress is counted from the first test or module`(log: String, progress: String) async throws {
+        let scratch = try Scratch()
+        try Data((log + "\n").utf8).write(to: URL(filePath: scratch.file("log")))
+        let script = "source \"$0\" && describe_progress \"$1\""
+        let shown = try await run(
+            "bash", ["-c", script, Repository.path("scripts/progress.sh"), scratch.file("log")])
+        #expect(shown.output == progress + "\n", "\(shown)")
+    }
+
     @Test("Ctrl-C reaches the programs that tests start")
     func processGroup() throws {
         let child = try Running("sleep", ["600"])
