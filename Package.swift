@@ -220,14 +220,16 @@ package.targets += [
     unit("FreshetHTTPTests", "FreshetCore", "FreshetHTTP"),
     unit("FreshetRTMPTests", "FreshetCore", "FreshetRTMP"),
     unit("FreshetCodingTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetCoding"),
-    unit("FreshetStagesTests", "FreshetCore", "FreshetWire", "FreshetStages"),
+    unit("FreshetStagesTests", "FreshetCore", "FreshetWire", "FreshetStages", "TestSupport"),
     unit(
         "FreshetOverlayTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay",
         "FreshetTrust",
-        "FreshetCoding", "FreshetCoordinator", "RepairLoop", "TestPackets"),
-    unit("FreshetCoordinatorTests", "FreshetCore", "FreshetWire", "FreshetCoordinator"),
+        "FreshetCoding", "FreshetCoordinator", "RepairLoop", "TestPackets", "TestSupport"),
+    unit("FreshetCoordinatorTests", "FreshetCore", "FreshetWire", "FreshetCoordinator", "TestSupport"),
     unit("FreshetGossipTests", "FreshetCore", "FreshetWire", "FreshetTrust", "FreshetGossip"),
-    unit("FreshetSimulatorTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator"),
+    unit(
+        "FreshetSimulatorTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator",
+        "TestSupport"),
     unit("FreshetTrustTests", "FreshetCore", "FreshetWire", "FreshetTrust"),
     unit("FreshetThreadsTests", "FreshetCore", "FreshetThreads", "FreshetNet"),
     unit("FreshetNetTests", "FreshetCore", "FreshetNet", "TestSupport"),
@@ -304,15 +306,18 @@ for target in package.targets where !headerOptions.isEmpty && ![.system, .plugin
 // MARK: Builds for tests
 
 // With `FRESHET_OPTIMIZE_PURE` 1, a debug build optimises the modules in which simulations spend their time. It keeps
-// their assertions. That pays when all tests run.
-if Context.environment["FRESHET_OPTIMIZE_PURE"] == "1" {
-    let names = [
-        "FreshetCore", "FreshetWire", "FreshetStages", "FreshetOverlay", "FreshetCoordinator",
-        "FreshetGossip",
-    ]
-    for target in package.targets where names.contains(target.name) {
-        target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
+// their assertions. That pays when all tests run. With `base` it optimises only the two that FreshetMedia and FreshetNet
+// import, so that a later build for the tests keeps those.
+let baseModules = ["FreshetCore", "FreshetWire"]
+let simulatedModules = ["FreshetStages", "FreshetOverlay", "FreshetCoordinator", "FreshetGossip"]
+let optimisedModules: [String] =
+    switch Context.environment["FRESHET_OPTIMIZE_PURE"] {
+    case "1": baseModules + simulatedModules
+    case "base": baseModules
+    default: []
     }
+for target in package.targets where optimisedModules.contains(target.name) {
+    target.swiftSettings?.append(.unsafeFlags(["-O", "-assert-config", "Debug"]))
 }
 
 // `FRESHET_ONLY_TARGETS` names targets, separated by spaces. The package then has only those and their dependencies.
