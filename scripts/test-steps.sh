@@ -7,7 +7,7 @@ source scripts/test-build.sh
 # shellcheck disable=SC2034 # scripts/test reads it.
 declare -A builds_of=(
     [unit]=build [repository]=build [reference]=build [clip]=build [host]=system-build [races]=races-build
-    [example-core]=system-build [resolution]=release-build [routers]=release-build
+    [unit-full]=system-build [example-core]=system-build [resolution]=release-build [routers]=release-build
     [allocations]=release-build [package]=release-build [releases]=release-build [bench]=release-build
     [sweep]=release-build [office]=release-build [media]=release-build [readme]=release-build
     [sweep-core]=release-build [office-core]=release-build [media-core]=release-build [readme-core]=release-build
@@ -110,6 +110,11 @@ step-workflows() {
 
 step-build() { FRESHET_ONLY_TARGETS=$(basename -a Tests/Unit/*/ | xargs) test_build --build-tests; }
 step-unit() { run_tests --skip "^(Repository|Reference|Network|Interop)Tests|MainJobTests|$host_tests"; }
+step-unit-full() {
+    local sized
+    sized=$(grep -rl TestSize Tests/Unit | xargs grep -ohE '(struct|class) \w+Tests\b' | cut -d ' ' -f 2 | paste -sd '|')
+    FRESHET_FULL_TESTS=1 run_tests --filter "^Freshet\w+\.($sized)/" --skip "$host_tests"
+}
 step-repository() { run_tests --filter ^RepositoryTests; }
 step-reference() { run_tests --filter ^ReferenceTests; }
 step-clip() { run_tests --filter MainJobTests; }

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetMedia
 import FreshetWire
+import TestSupport
 import Testing
 
 @testable import FreshetGateway
@@ -102,7 +103,7 @@ struct PlaylistFile {
             isDiscontinuous: isDiscontinuous)
     }
 
-    @Test(arguments: UInt64(1)...40)
+    @Test(arguments: TestSize.first(10, of: UInt64(1)...40))
     func `every version follows the rules, through outages, idle times, ends and restarts`(seed: UInt64)
         throws
     {

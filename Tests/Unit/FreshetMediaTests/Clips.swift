@@ -130,21 +130,14 @@ struct Contents: Equatable {
 
     /// The times of all coded frames of a stream, in the order of decoding, in seconds.
     static func times(_ path: String, _ stream: Int) throws -> [(presentation: Double, decoding: Double?)] {
-        let output = try Clips.run(
-            "ffprobe",
-            [
-                "-v", "error", "-select_streams", "\(stream)", "-show_entries", "packet=pts_time,dts_time",
-                "-of", "flat",
-                path,
-            ])
+        // One run lists all streams, so that the cache has it for the others.
+        let entries = "packet=stream_index,pts_time,dts_time"
+        let output = try Clips.run("ffprobe", ["-v", "error", "-show_entries", entries, "-of", "csv", path])
         var times: [(presentation: Double, decoding: Double?)] = []
-        for line in output.split(whereSeparator: \.isNewline) where line.hasPrefix("packets.") {
-            let value = line.split(separator: "\"").last.flatMap { Double($0) }
-            if line.contains(".pts_time=") {
-                times.append((try #require(value), nil))
-            } else if !times.isEmpty {
-                times[times.count - 1].decoding = value
-            }
+        for line in output.utf8.split(separator: UInt8(ascii: "\n")) {
+            let fields = line.split(separator: UInt8(ascii: ",")).map { Substring($0) }
+            guard fields.first == "packet", Int(fields[1]) == stream else { continue }
+            times.append((try #require(Double(fields[2])), Double(fields[3])))
         }
         return times
     }

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetWire
+import TestSupport
 import Testing
 
 @testable import FreshetMedia
@@ -18,12 +19,13 @@ import Testing
 
     @Test(arguments: ["a.mp4", "a.mkv", "a.flv"], [44100, 48000])
     func `a loop has neither gaps nor overlaps, so that nothing drifts`(name: String, rate: Int) throws {
-        let played = try clips.play(options([clips.show(name, seconds: 0.6, rate: rate)], rounds: 100))
+        let rounds = TestSize.value(25, full: 100)
+        let played = try clips.play(options([clips.show(name, seconds: 0.6, rate: rate)], rounds: rounds))
         let pictures = try Probe.steps("v", played)
-        #expect(pictures.count == 1499 && pictures.allSatisfy { abs($0 - 0.04) < 0.0015 })
+        #expect(pictures.count == 15 * rounds - 1 && pictures.allSatisfy { abs($0 - 0.04) < 0.0015 })
         let sounds = try Probe.steps("a", played)
         #expect(sounds.allSatisfy { abs($0 - 1024 / Double(rate)) < 0.003 })
-        #expect(abs(Double(sounds.count) * 1024 / Double(rate) - 60) < 0.05)
+        #expect(abs(Double(sounds.count) * 1024 / Double(rate) - 0.6 * Double(rounds)) < 0.05)
     }
 
     @Test func `decoding times rise evenly enough where B-frames begin`() throws {

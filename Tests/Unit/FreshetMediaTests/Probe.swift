@@ -19,7 +19,10 @@ enum Probe {
 
     /// How many frames of `kind` ("v" or "a") can be decoded from `paths`.
     static func frameCount(_ kind: String, _ paths: [String]) throws -> Int {
-        try paths.reduce(0) { try $0 + lines($1, "frame=media_type", streams: kind).count }
+        // One run lists both kinds, so that the cache has it for the other.
+        try paths.flatMap { try lines($0, "frame=media_type") }.count {
+            $0 == (kind == "v" ? "video" : "audio")
+        }
     }
 
     /// The steps between the sorted presentation times of the stream `kind` ("v" or "a") of `path`, in seconds.

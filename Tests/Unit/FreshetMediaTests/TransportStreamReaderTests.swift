@@ -1,6 +1,7 @@
 import CFFmpeg
 import FreshetCore
 import FreshetWire
+import TestSupport
 import Testing
 
 @testable import FreshetMedia
@@ -101,7 +102,7 @@ import Testing
     @Test func `after any damage, the outputs play the clean stream that follows`() throws {
         let clean = try Clips.read(
             clips.show("a.ts", size: "64x48", "-map 0 -map 1 -map 1 -c:a:1 ac3 -b:a 48k"))
-        for seed in UInt64(1)...40 {
+        for seed in UInt64(1)...40 where seed % TestSize.value(4, full: 1) == 0 {
             var random = PRNG(seed: seed)
             var damaged = clean
             // The headers are at the front of a packet.

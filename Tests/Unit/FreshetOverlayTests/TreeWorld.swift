@@ -72,14 +72,27 @@ final class TreeWorld {
         case call(Int)
     }
 
-    struct Event {
-        var at: Instant
-        var order: UInt64
-        var node: Int
-        var peer: Int
-        var kind: Kind
+    /// A class, because the heap would otherwise copy a whole control message in each step.
+    final class Event {
+        let at: Instant
+        let order: UInt64
+        let node: Int
+        let peer: Int
+        let kind: Kind
         /// From where a datagram seems to come, and to where it was sent.
-        var way: (from: PeerAddress, to: PeerAddress)?
+        let way: (from: PeerAddress, to: PeerAddress)?
+
+        init(
+            at: Instant, order: UInt64, node: Int, peer: Int, kind: Kind,
+            way: (from: PeerAddress, to: PeerAddress)?
+        ) {
+            self.at = at
+            self.order = order
+            self.node = node
+            self.peer = peer
+            self.kind = kind
+            self.way = way
+        }
     }
 
     var settings: Settings
@@ -176,7 +189,7 @@ final class TreeWorld {
     }
 
     private func isBefore(_ a: Event, _ b: Event) -> Bool {
-        a.at == b.at ? a.order < b.order : a.at < b.at
+        a.at.nanoseconds == b.at.nanoseconds ? a.order < b.order : a.at.nanoseconds < b.at.nanoseconds
     }
 
     private func push(_ event: Event) {
@@ -198,8 +211,11 @@ final class TreeWorld {
         var parent = 0
         while true {
             var least = parent
-            for child in (4 * parent + 1)...(4 * parent + 4) where child < heap.count {
+            // A loop over a range is ten times as slow in a debug build.
+            var child = 4 * parent + 1
+            while child <= 4 * parent + 4, child < heap.count {
                 if isBefore(heap[child], heap[least]) { least = child }
+                child += 1
             }
             if least == parent { return first }
             heap.swapAt(parent, least)

@@ -120,7 +120,7 @@ struct TierTests {
             try await plan(forNew: ["Tests/System/NetworkTests/Tree/TreeTests.swift", "docs/guides/a.md"])
                 == ["format", "repository", "readme", "systemd", "suites", "NetworkTests.TreeTests"])
         let overlay = try await plan(forNew: ["Sources/FreshetOverlay/A.swift"])
-        #expect(overlay.isSuperset(of: ["unit", "sweep", "InteropTests.RISTTests"]))
+        #expect(overlay.isSuperset(of: ["unit", "unit-full", "sweep", "InteropTests.RISTTests"]))
         #expect(overlay.isDisjoint(with: ["races", "media", "InteropTests.ViewerPageTests"]))
         let locked = try await plan(forNew: ["Sources/FreshetMedia/A.swift"], text: "let a = Mutex(0)")
         #expect(locked.isSuperset(of: ["races", "media", "ffmpeg"]))

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetNet
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import FreshetEngine
@@ -158,7 +159,7 @@ import Testing
     }
 
     @Test func twoThreadsKeepTheOrderOverManyPackets() throws {
-        let count = 200_000
+        let count = TestSize.value(20_000, full: 200_000)
         let ring = try ParcelRing(capacity: 64, family: family)
         // Pools join the family before the threads start; each is touched by its own thread alone.
         nonisolated(unsafe) let producerPool = PacketPool(slotCount: 4, family: family)

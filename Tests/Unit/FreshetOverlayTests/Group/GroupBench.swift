@@ -38,6 +38,8 @@ final class SharedPacket {
 /// A group in virtual time: one source, members on islands (segments) or alone, and every datagram between
 /// them. Two members are their delays apart; to another island the way over the backbone comes on top.
 final class GroupBench {
+    private static let emptyDatagram = [UInt8](repeating: 0, count: GroupRepair.datagramByteCount)
+
     private struct Event {
         enum Kind: UInt8 { case timer, control, media }
         var time: Int64
@@ -201,7 +203,7 @@ final class GroupBench {
     /// Sends what a node wants to send, and sets its timer.
     func drain(_ index: Int) {
         let member = members[index]
-        var storage = [UInt8](repeating: 0, count: GroupRepair.datagramByteCount)
+        var storage = GroupBench.emptyDatagram
         while true {
             var span = storage.mutableSpan
             var bytes = span.mutableBytes
@@ -235,13 +237,13 @@ final class GroupBench {
     private func spread(
         _ kind: Event.Kind, _ payload: Int, from sender: Int, to destination: Destination, loss: UInt64
     ) {
-        for index in members.indices where index != sender {
+        var indices = 0..<members.count
+        if case .peer(let peer) = destination {
+            indices = (Int(peer.number)..<Int(peer.number) + 1).clamped(to: indices)
+        }
+        for index in indices where index != sender {
             let isLocal = members[index].island >= 0 && members[index].island == members[sender].island
-            switch destination {
-            case .group: break
-            case .segment: if !isLocal { continue }
-            case .peer(let peer): if Int(peer.number) != index { continue }
-            }
+            if case .segment = destination, !isLocal { continue }
             if random.chance(loss, in: 1000) { continue }
             let way = members[sender].delay + members[index].delay + (isLocal ? .zero : backbone)
             push(kind, at: now + way, member: index, sender: sender, payload: payload, isLocal: isLocal)

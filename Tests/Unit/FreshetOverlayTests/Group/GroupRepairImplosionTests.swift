@@ -2,6 +2,7 @@ import FreshetCore
 import FreshetOverlay
 import FreshetWire
 import Foundation
+import TestSupport
 import Testing
 
 /// What the requests of many for the same lost packet cost.
@@ -72,9 +73,7 @@ import Testing
             """)
     }
 
-    static var scale: Int {
-        Int(ProcessInfo.processInfo.environment["FRESHET_TEST_SCALE"] ?? "") ?? 1
-    }
+    static let scale = TestSize.scale
 
     @Test func oneLossSharedByAThousandIsRequestedByFew() {
         for seed in 1...UInt64(Self.scale) {

@@ -2,6 +2,7 @@ import Foundation
 import FreshetCore
 import FreshetOverlay
 import FreshetWire
+import TestSupport
 import Testing
 
 /// Repair among neighbours.
@@ -75,9 +76,7 @@ import Testing
             """)
     }
 
-    static var scale: Int64 {
-        Int64(ProcessInfo.processInfo.environment["FRESHET_TEST_SCALE"] ?? "") ?? 1
-    }
+    static let scale = Int64(TestSize.scale)
 
     @Test func anIslandHealsItsOwnLosses() {
         let trip = Nanoseconds.milliseconds(2)

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetStages
+import TestSupport
 import Testing
 
 /// A packet on its way to a stage under test.
@@ -200,7 +201,7 @@ extension StageBench where Body: ~Copyable {
         var source = SteadySource(seed: 6, drift: drift)
         source.interval = 27_000_000 / 20
         let bench = try StageBench(JitterStage(latency: .milliseconds(100)))
-        let packets = source.journey(72_000 * testScale)
+        let packets = source.journey(72_000 * TestSize.scale)
         try bench.give(packets, offset: 0xFFFF_FFFF)
         try bench.finish()
         #expect(bench.seen.count == packets.count)

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetStages
 import Foundation
+import TestSupport
 import Testing
 
 @Suite struct ReorderStageTests {
@@ -160,8 +161,8 @@ import Testing
     }
 }
 
-/// How many times larger than usual the large tests are: `FRESHET_TEST_SCALE`.
-let testScale = Int(ProcessInfo.processInfo.environment["FRESHET_TEST_SCALE"] ?? "") ?? 1
+/// A journey has so many times its least count of packets, with which the sequence numbers still wrap.
+private let journeyScale = TestSize.value(1, full: 8) * TestSize.scale
 
 /// What a stream looks like after a bad link, and what a receiver must make of it.
 struct BadJourney {
@@ -246,7 +247,7 @@ struct BadJourney {
     @Test func outputIsInputUnderReorderingDuplicatesAndJitter() throws {
         // 100 packets in 40 ms: each may be overtaken by 100 others.
         let journey = BadJourney(
-            1_000_000 * testScale, interval: 400_000, start: 65_530,
+            125_000 * journeyScale, interval: 400_000, start: 65_530,
             link: link {
                 $0.jitter = .milliseconds(40)
                 $0.duplicate = 50_000
@@ -255,12 +256,12 @@ struct BadJourney {
         #expect(counters[.lost] == 0)
         #expect(counters[.late] == 0)
         #expect(counters[.duplicates] == journey.copyCount)
-        #expect(counters[.reordered] > 600_000)
+        #expect(counters[.reordered] > 75_000 * journeyScale)
     }
 
     @Test func lossIsCountedExactly() throws {
         let journey = BadJourney(
-            800_000 * testScale, interval: 1_000_000, start: 0,
+            100_000 * journeyScale, interval: 1_000_000, start: 0,
             link: link {
                 $0.jitter = .milliseconds(40)
                 $0.loss = 20_000
@@ -277,7 +278,7 @@ struct BadJourney {
 
     @Test func orderAndLatencyHoldWhenPacketsComeTooLate() throws {
         let journey = BadJourney(
-            600_000 * testScale, interval: 700_000, start: 1 << 40,
+            75_000 * journeyScale, interval: 700_000, start: 1 << 40,
             link: link {
                 $0.jitter = .milliseconds(60)
                 $0.jitterShape = .normal

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetStages
 import FreshetWire
+import TestSupport
 import Testing
 
 /// A player whose sound card has a clock of its own.
@@ -131,7 +132,7 @@ private struct Model {
     /// The source's clock and the sound card's are each 0.1 % off this host's, in opposite directions. The PCR wraps six
     /// times. Reports come four times as seldom as a real player's, which makes control harder.
     @Test(arguments: [-0.001, 0.001])
-    func `a week passes without a jump`(drift: Double) {
+    func `days pass without a jump`(drift: Double) {
         var model = Model(lead: 0, drift: (1 - drift) / (1 + drift) - 1)
         var clock = ScreenClock()
         var packet = ClockReference.packet(pid: 256, ticks: 0)
@@ -140,7 +141,8 @@ private struct Model {
         let margin = Double(PlayerMargin.least.count) / 1e9
         var largest = 0.0
         var index: Int64 = 0
-        while index < 7 * 86_400 * 5 {
+        let dayCount: Int64 = TestSize.value(2, full: 7)
+        while index < dayCount * 86_400 * 5 {
             packet.withUnsafeMutableBytes {
                 var bytes = MutableRawSpan(_unsafeBytes: $0)
                 ClockReference.write(index * 5_400_000, into: &bytes, at: 6)

@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetWire
+import TestSupport
 import Testing
 
 @testable import FreshetStages
@@ -144,7 +145,7 @@ private func lecture(seconds: Int = 12, _ adjust: (inout MadeVideo) -> Void = { 
         #expect(smoothed.decoded.payloads(258) == smoothed.input.payloads(258))
     }
 
-    @Test(arguments: 1...24 as ClosedRange<UInt64>)
+    @Test(arguments: TestSize.first(6, of: UInt64(1)...24))
     func `any frame sizes and any window give a valid stream of the same frames`(seed: UInt64) throws {
         var random = PRNG(seed: seed)
         var video = MadeVideo()
@@ -238,8 +239,12 @@ private func lecture(seconds: Int = 12, _ adjust: (inout MadeVideo) -> Void = { 
         let smoothed = try Smoothed(video, [("tree", "true")], delivery: delivery)
         smoothed.expectValid(lead: 880)
         let bytes = smoothed.output.bytes
-        let change = try #require(
-            (0..<bytes.count / 188).first { bytes[$0 * 188 + 1] == 0x50 && bytes[$0 * 188 + 22] == 3 })
+        func isNewMap(_ index: Int) -> Bool {
+            let start = index * 188
+            return bytes[start + 1] == 0x50 && bytes[start + 22] == 3
+        }
+        let indices = 0..<bytes.count / 188
+        let change = try #require(indices.first { isNewMap($0) })
         for (pid, count) in [(256, 150), (257, 300)] as [(UInt16, Int)] {
             let frames = smoothed.decoded.frames[pid, default: []]
             #expect(frames[count - 1].last < change && change < frames[count].first)

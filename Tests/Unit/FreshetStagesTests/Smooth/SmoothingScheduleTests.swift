@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetWire
+import TestSupport
 import Testing
 
 @testable import FreshetStages
@@ -38,7 +39,7 @@ import Testing
         return peak
     }
 
-    @Test(arguments: 1...200 as ClosedRange<UInt64>)
+    @Test(arguments: TestSize.first(50, of: UInt64(1)...200))
     func `the shortest path stays between its two bounds, and has the lowest peak`(seed: UInt64) {
         let frames = draw(seed: seed)
         let schedule = schedule(frames)
@@ -53,7 +54,8 @@ import Testing
         let rates = times.indices.dropFirst().map {
             (sent[$0] - sent[$0 - 1]) / Double(times[$0] - times[$0 - 1])
         }
-        #expect(rates.allSatisfy { $0 >= -1e-9 && $0 <= leastPeak(frames) + 1e-9 })
+        let peak = leastPeak(frames)
+        #expect(rates.allSatisfy { $0 >= -1e-9 && $0 <= peak + 1e-9 })
     }
 
     @Test func `the least rate meets every deadline, and a lower one misses one`() {
@@ -67,7 +69,7 @@ import Testing
         #expect(schedule.lateness(atRate: 0, from: 0, limit: 1000) == 1000)
     }
 
-    @Test(arguments: 1...100 as ClosedRange<UInt64>)
+    @Test(arguments: TestSize.first(25, of: UInt64(1)...100))
     func `the path overflows a decoder's buffer only to meet a deadline`(seed: UInt64) {
         let frames = draw(seed: seed)
         var schedule = schedule(frames)

@@ -1,4 +1,5 @@
 import FreshetCore
+import TestSupport
 import Testing
 
 @testable import FreshetCoordinator
@@ -79,7 +80,8 @@ import Testing
     @Test(arguments: [40, 60, 75], [[0], [1], [0, 1]])
     func `a retransmission on a slow line does not prove a shared bottleneck`(line: Int, stalled: [Int]) {
         // The first experiment falls in the first range, and the second in the second.
-        for tenth in Array(2..<40) + Array(280..<360) as [Int64] {
+        let tenths: [Int64] = Array(2..<40) + Array(280..<360)
+        for tenth in tenths where tenth % TestSize.value(5, full: 1) == 0 {
             var site = BudgetBench(capacity: 100_000)
             site.add(2, line: line)
             for page in stalled {
