@@ -16,7 +16,10 @@ struct DropNullsStage: Stage {
     mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) {
-        if let changed = context.takeChangedArguments() { isEnabled = changed.flag("enabled") }
+        if let changed = context.takeChangedArguments() {
+            isEnabled = changed.flag("enabled")
+            context.report(.notice(isEnabled ? "null packets are dropped" : "null packets are kept"))
+        }
         while !output.isFull, var packet = context.takeWritable(from: &input) {
             if isEnabled { packet.filterTSPackets { $0.pid != TSPacketView.nullPID } }
             if packet.byteCount > 0 { output.append(packet) }

@@ -12,5 +12,6 @@ struct DropNullsStageTests {
         #expect(try tester.process([null + video + null, null, video]) == [video, video])
         try tester.change(to: ["enabled": "false"])
         #expect(try tester.process([null + video]) == [null + video])
+        #expect(tester.takeEvents() == [.notice("null packets are kept")])
     }
 }
