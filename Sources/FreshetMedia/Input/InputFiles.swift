@@ -8,6 +8,7 @@ import Glibc
 package struct InputFiles {
     /// FFmpeg's protocols that read another URL.
     private static let wrappers = ["file:", "async:", "cache:", "crypto:", "crypto+", "hls+", "concatf:"]
+    private static let chunkByteCount = 4096
     /// So many bytes of a file show whether it may be a list.
     private static let headByteCount = 16 << 10
     /// Twice the longest path. Only a list that says what it is may have longer lines.
@@ -104,15 +105,18 @@ package struct InputFiles {
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }
         var bytes: [UInt8] = []
+        append(from: descriptor, to: &bytes, upTo: chunkByteCount)
+        // Nearly all media fail this quick test, which runs for each entry of a list.
+        if TextDecoder.decode(bytes).utf8.contains(where: { $0 < 9 }) { return [] }
+        let isDeclared = Playlist.kind(head: bytes, location: path) != nil
         append(from: descriptor, to: &bytes, upTo: headByteCount)
-        guard isLikeList(bytes) || Playlist.kind(head: Array(bytes.prefix(4096)), location: path) != nil
-        else { return [] }
+        guard isDeclared || isLikeList(bytes) else { return [] }
         append(from: descriptor, to: &bytes, upTo: Playlist.byteLimit)
         return TextFile.lines(bytes)
     }
 
     private static func append(from descriptor: Int32, to bytes: inout [UInt8], upTo limit: Int) {
-        var chunk = [UInt8](repeating: 0, count: 4096)
+        var chunk = [UInt8](repeating: 0, count: chunkByteCount)
         while bytes.count < limit {
             let count = read(descriptor, &chunk, chunk.count)
             if count <= 0 { break }

@@ -44,7 +44,7 @@ import Testing
         #expect(InputFiles.lines(of: clips.path("a")).isEmpty)
     }
 
-    @Test(arguments: [("#EXTM3U\n#", "\0"), ("#EXTM3U\n#", "x"), ("<MPD ", "x"), ("", "x\n")])
+    @Test(arguments: [("#EXTM3U\n#", "\u{1B}"), ("#EXTM3U\n#", "x"), ("<MPD ", "x"), ("", "x\n")])
     func `a long list is read to its end, whatever its comments have`(start: String, piece: String) throws {
         let clips = try Clips()
         let text = start + String(repeating: piece, count: 20_000) + "\nlast.ts"
