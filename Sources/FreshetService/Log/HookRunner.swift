@@ -5,7 +5,8 @@ import Glibc
 /// Runs hook commands through the shell. Values go into the environment, never into the command.
 ///
 /// The hooks of one channel run one after another, in order. Nothing waits for them. A hook that passes its timeout
-/// gets SIGTERM and then SIGKILL, with its whole process group. What a hook leaves in the background runs until the service ends.
+/// gets SIGTERM and then SIGKILL, with its whole process group. What a hook leaves in the background runs until the
+/// service ends.
 final class HookRunner {
     private struct Hook {
         let command: String

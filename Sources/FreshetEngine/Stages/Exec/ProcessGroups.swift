@@ -10,8 +10,8 @@ package enum ProcessGroups {
 
     static func add(_ group: pid_t) { groups.withLock { _ = $0.insert(group) } }
 
-    /// True while `group` has a member. It reaps the members that are children of this process. Those include orphans, if this
-    /// is the first process of a container.
+    /// True while `group` has a member. It reaps the members that are children of this process. Those include orphans,
+    /// if this is the first process of a container.
     static func hasMembers(_ group: pid_t) -> Bool {
         while waitpid(-group, nil, WNOHANG) > 0 {}
         if kill(-group, 0) == 0 { return true }
