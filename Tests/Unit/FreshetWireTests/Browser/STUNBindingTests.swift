@@ -5,14 +5,6 @@ import Testing
     /// The magic cookie, and the transaction ID of RFC 5769.
     private static let transaction = "2112a442 b7e7a701 bc34d686 fa87dfae"
 
-    private func bytes(_ hex: String) -> [UInt8] {
-        let digits = hex.compactMap(\.hexDigitValue)
-        return stride(from: 0, to: digits.count, by: 2).map { (index: Int) -> UInt8 in
-            let high: Int = digits[index] * 16
-            return UInt8(high + digits[index + 1])
-        }
-    }
-
     /// The attributes are those of RFC 5769 §2.2 and §2.3.
     @Test(arguments: [
         ("192.0.2.1:32853", "000c", "0020 0008 0001a147 e112a643"),
@@ -22,10 +14,10 @@ import Testing
         ),
     ])
     func `the response has the sender's address`(sender: String, length: String, attribute: String) throws {
-        let request = bytes("0001 0008 \(STUNBindingTests.transaction) 8028 0004 e57a3bcf")
+        let request = Wire(hex: "0001 0008 \(STUNBindingTests.transaction) 8028 0004 e57a3bcf").bytes
         let response = STUNBinding(parsing: request.span.bytes)?.response(
             to: try #require(PeerAddress(sender)))
-        #expect(response == bytes("0101 \(length) \(STUNBindingTests.transaction) \(attribute)"))
+        #expect(response == Wire(hex: "0101 \(length) \(STUNBindingTests.transaction) \(attribute)").bytes)
     }
 
     @Test(arguments: [
@@ -33,7 +25,7 @@ import Testing
         "0001 0001 \(transaction) 00", "0001 0000 00000000 b7e7a701 bc34d686 fa87dfae", "0001 0000 2112a442",
     ])
     func `anything but a Binding request gets no response`(hex: String) {
-        let datagram = bytes(hex)
+        let datagram = Wire(hex: hex).bytes
         let isRead = STUNBinding(parsing: datagram.span.bytes) != nil
         #expect(!isRead)
     }
