@@ -211,7 +211,7 @@ final class TreeWorld {
         var parent = 0
         while true {
             var least = parent
-            // A loop over a range is ten times as slow in a debug build.
+            // A loop over a range is slow in a debug build, which does not specialise its iterator.
             var child = 4 * parent + 1
             while child <= 4 * parent + 4, child < heap.count {
                 if isBefore(heap[child], heap[least]) { least = child }
