@@ -88,6 +88,7 @@ package final class BroadcastRing: @unchecked Sendable {
     private var growthShare: ByteBudget.Share?
     /// `nil` while no history is kept.
     private var historyShare: ByteBudget.Share?
+    private var hasHadHistoryReader = false
     private var pins: [Pin] = []
     private let joints: Joints
     private var marks = FixedRing<Mark>(capacity: 1024)
@@ -169,9 +170,10 @@ package final class BroadcastRing: @unchecked Sendable {
 
     private func discardUnneeded() {
         removeUnusedPins()
+        let yieldsHistory = !hasHadHistoryReader && policy?.historyDemand?.isHigh == true
         var needed = end
         if let newest = newestStart() {
-            let first = historyShare.flatMap { share in
+            let first = (yieldsHistory ? nil : historyShare).flatMap { share in
                 historyStart { share.raise(to: Int(newest.position - $0.position)) }
             }
             needed = (first ?? newest).position
@@ -180,6 +182,10 @@ package final class BroadcastRing: @unchecked Sendable {
         // A reader that has lost its position goes on at the newest start.
         for pin in pins where pin.position >= start { needed = min(needed, pin.position) }
         store.discard(before: needed)
+        if yieldsHistory, let historyShare, historyShare.byteCount > 0 {
+            historyShare.release()
+            store.releaseFreeBlocks()
+        }
     }
 
     /// Makes space for `byteCount` bytes, and for a reader who starts with them. Video without keyframes gets none.
@@ -356,6 +362,7 @@ package final class BroadcastRing: @unchecked Sendable {
     /// Puts a new reader at the newest start or, where the stream can be entered anywhere, at its end.
     private func enter(_ cursor: inout Cursor) -> Bool {
         if isSealed { return false }
+        if cursor.wantsHistory { hasHadHistoryReader = true }
         cursor.historyEnd = end
         let past = cursor.wantsHistory ? historyStart { _ in true } : oldestStart(for: cursor)
         if let mark = past ?? newestStart() {

@@ -7,12 +7,15 @@ package struct BufferPolicy: Sendable {
 
     /// Pays for the history with which the first HLS player starts; `nil` to keep none.
     package var history: ByteBudget?
+    /// Set if many streams share `history`.
+    package var historyDemand: HistoryDemand?
     /// Pays for what a long GOP and the history need beyond the buffer's size; `nil` for a fixed size.
     package var growth: ByteBudget?
 
     /// A policy with these budgets.
-    package init(history: ByteBudget? = nil, growth: ByteBudget? = nil) {
+    package init(history: ByteBudget? = nil, historyDemand: HistoryDemand? = nil, growth: ByteBudget? = nil) {
         self.history = history
+        self.historyDemand = historyDemand
         self.growth = growth
     }
 }

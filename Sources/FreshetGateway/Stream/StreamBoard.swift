@@ -77,7 +77,7 @@ package final class StreamBoard: Sendable {
     }
 
     var ringByteCount: Int { buffer.withLock { $0.byteCount } }
-    private var policy: BufferPolicy? { buffer.withLock { $0.policy } }
+    var policy: BufferPolicy? { buffer.withLock { $0.policy } }
 
     /// Changes the ring of the stream and those of its renditions, while their clients read on.
     package func resize(to byteCount: Int, policy: BufferPolicy) {

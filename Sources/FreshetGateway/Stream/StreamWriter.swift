@@ -11,12 +11,14 @@ package struct StreamWriter: ~Copyable {
     /// The second that is being measured, and the mean rate in kilobits a second.
     private var second: (start: Instant, byteCount: Int)?
     private var kilobits = 0
+    private let historyDemand: HistoryDemand.Share?
     /// When the last GOP of the backup began.
     private var backupGOPStart = Int64.min
 
     /// A writer to `board`. An encoder knows the `peakVideoRate` that it allows.
     package init(to board: StreamBoard, peakVideoRate: Int? = nil) {
         self.board = board
+        historyDemand = board.policy?.historyDemand.map(HistoryDemand.Share.init)
         if let peakVideoRate { board.peakVideoRate.store(peakVideoRate, ordering: .relaxed) }
     }
 
@@ -61,6 +63,7 @@ package struct StreamWriter: ~Copyable {
         let sample = (byteCount - former) * 8_000 / Int((now - start).count / 1_000)
         second = (now, byteCount)
         kilobits = kilobits == 0 ? sample : kilobits + (sample - kilobits) / 4
+        historyDemand?.update(kilobits: kilobits)
         // Each change is a message to every page.
         let shown = board.kilobits.load(ordering: .relaxed)
         if abs(kilobits - shown) * 8 > shown { board.kilobits.store(kilobits, ordering: .relaxed) }

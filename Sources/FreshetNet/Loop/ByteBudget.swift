@@ -16,6 +16,9 @@ package final class ByteBudget: Sendable {
         /// Raises the share to `wanted` bytes; false when the budget lacks them.
         package func raise(to wanted: Int) -> Bool { resize(to: max(wanted, byteCount)) }
 
+        /// Gives all of the share back.
+        package func release() { _ = resize(to: 0) }
+
         /// Raises or lowers the share to `wanted` bytes; false when the budget lacks them.
         func resize(to wanted: Int) -> Bool {
             wanted == byteCount

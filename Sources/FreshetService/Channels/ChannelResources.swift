@@ -27,9 +27,12 @@ final class ChannelResources {
     var rewindFolders: RewindFolders
     let admission = ChannelAdmission()
     let transcodes = TranscodeLimit(1)
+    private static let historyByteCount = 16 << 20
     /// HTTP buffers grow into half of the memory that admission leaves free.
     private let buffers = BufferPolicy(
-        history: ByteBudget(16 << 20), growth: ByteBudget(ProcessUsage.current.memory.limit / 16))
+        history: ByteBudget(ChannelResources.historyByteCount),
+        historyDemand: HistoryDemand(budget: ChannelResources.historyByteCount),
+        growth: ByteBudget(ProcessUsage.current.memory.limit / 16))
     /// For the clients of all channels together.
     let clientLimit = ClientLimit(0)
     /// The most threads for channels, and the loops of the HTTP server.
