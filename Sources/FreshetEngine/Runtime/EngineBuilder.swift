@@ -186,7 +186,7 @@ struct EngineBuilder {
     private mutating func ring(followsSource: Bool) throws(PipelineError) -> ParcelRing {
         // Every slot of a ring becomes resident. A publisher's bytes have a buffer that grows only when needed.
         let isShort = followsSource && environment?.host.publishPoint != nil
-        let capacity = isShort ? options.ringCapacity / 4 : options.ringCapacity
+        let capacity = isShort ? options.ringCapacity / 16 : options.ringCapacity
         do {
             if let spare = spareRings.popLast() { return try ParcelRing(reusing: spare) }
             return try ParcelRing(capacity: capacity, family: family)

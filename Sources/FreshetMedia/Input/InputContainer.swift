@@ -161,6 +161,8 @@ final class InputContainer {
     private func probe() throws(StageError) {
         timeout.restart()
         let code = ffmpeg.calls.avformat_find_stream_info(context, nil)
+        // Probing has freed 2 MB of decoders, which malloc would keep for as long as a live input plays.
+        if !options.isLocal { cffmpeg_release_free_pages() }
         if let refusal = nested.refusal { throw refusal }
         let streams = (0..<Int(context.pointee.nb_streams)).compactMap { context.pointee.streams[$0] }
         let hasMedia = streams.contains {

@@ -274,3 +274,5 @@ void cffmpeg_release_zero_pages(AVFormatContext *context) {
         if (bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0) madvise(bytes, size, MADV_DONTNEED);
     }
 }
+
+void cffmpeg_release_free_pages(void) { malloc_trim(0); }

@@ -223,6 +223,9 @@ void cffmpeg_remove_packet_side_data(AVPacket *_Nonnull packet, enum AVPacketSid
 /// of FFmpeg 5.1 clears 2 MB that it uses only for damaged input.
 void cffmpeg_release_zero_pages(AVFormatContext *_Nonnull context);
 
+/// Gives the system the free pages of the heap.
+void cffmpeg_release_free_pages(void);
+
 /// Not 0 for an interlaced picture. FFmpeg 6.1 made that a flag.
 static inline int cffmpeg_is_interlaced(const AVFrame *_Nonnull frame) {
 #ifdef AV_FRAME_FLAG_INTERLACED
