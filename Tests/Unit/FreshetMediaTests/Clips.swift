@@ -51,6 +51,11 @@ final class Clips {
     }
 
     static func execute(_ program: String, _ arguments: [String]) throws -> Data {
+        let forked = ["ffmpeg", "ffprobe"].contains(program) ? try ForkServer.run(program, arguments) : nil
+        return try forked ?? spawn(program, arguments)
+    }
+
+    static func spawn(_ program: String, _ arguments: [String]) throws -> Data {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         process.arguments = [program] + arguments
@@ -69,7 +74,7 @@ final class Clips {
         exited.wait()
         guard process.terminationStatus == 0 else {
             let complaint = (try? String(contentsOf: errors, encoding: .utf8)) ?? ""
-            throw ToolFailure(text: "\(program) \(arguments.joined(separator: " ")): \(complaint)")
+            throw ToolFailure(program, arguments, complaint)
         }
         return data
     }
@@ -95,6 +100,12 @@ final class Clips {
     static let video = "-f lavfi -i testsrc2=s=160x120:r=25:d=1.2"
     static let audio = "-f lavfi -i sine=f=440:r=48000:d=1.2"
     static let h264 = "-c:v libx264 -preset ultrafast -bf 2 -g 12 -pix_fmt yuv420p"
+}
+
+extension Clips.ToolFailure {
+    init(_ program: String, _ arguments: [String], _ complaint: String) {
+        self.init(text: "\(program) \(arguments.joined(separator: " ")): \(complaint)")
+    }
 }
 
 /// What is in a file, by FFmpeg's own account.
