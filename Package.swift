@@ -227,9 +227,7 @@ package.targets += [
         "FreshetCoding", "FreshetCoordinator", "RepairLoop", "TestPackets", "TestSupport"),
     unit("FreshetCoordinatorTests", "FreshetCore", "FreshetWire", "FreshetCoordinator", "TestSupport"),
     unit("FreshetGossipTests", "FreshetCore", "FreshetWire", "FreshetTrust", "FreshetGossip"),
-    unit(
-        "FreshetSimulatorTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator",
-        "TestSupport"),
+    unit("FreshetSimulatorTests", "FreshetCore", "FreshetWire", "FreshetStages", "FreshetSimulator"),
     unit("FreshetTrustTests", "FreshetCore", "FreshetWire", "FreshetTrust"),
     unit("FreshetThreadsTests", "FreshetCore", "FreshetThreads", "FreshetNet"),
     unit("FreshetNetTests", "FreshetCore", "FreshetNet", "TestSupport"),

@@ -26,6 +26,9 @@ ulimit -Sn 8192 2>/dev/null || ulimit -Sn hard
 
 # The names of the unit tests that need more of the host end with these words.
 host_tests=', (on the IPv6 loopback|as root|with extended attributes)`'
+# The unit suites that are long simulations. The step unit leaves them to the step unit-full.
+long_suites='ColdBackups|GroupRepair(Implosion|Island|Yield)|RepairReceiverGrid|Simulation(Congestion)?|SweepResult'
+long_suites="($long_suites|TreeNodeFailure|TreeSimulation)Tests"
 # The batches of the step network-core: sending, relaying and recording; a tree; the service; and a browser.
 core_batches=(
     'NetworkTests\.(BitExact|Recording|Repair|Tree)Tests/'
@@ -109,11 +112,11 @@ step-workflows() {
 }
 
 step-build() { FRESHET_ONLY_TARGETS=$(basename -a Tests/Unit/*/ | xargs) test_build --build-tests; }
-step-unit() { run_tests --skip "^(Repository|Reference|Network|Interop)Tests|MainJobTests|$host_tests"; }
+step-unit() { run_tests --skip "^(Repository|Reference|Network|Interop)Tests|MainJobTests|\.$long_suites/|$host_tests"; }
 step-unit-full() {
     local sized
     sized=$(grep -rl TestSize Tests/Unit | xargs grep -ohE '(struct|class) \w+Tests\b' | cut -d ' ' -f 2 | paste -sd '|')
-    FRESHET_FULL_TESTS=1 run_tests --filter "^Freshet\w+\.($sized)/" --skip "$host_tests"
+    FRESHET_FULL_TESTS=1 run_tests --filter "^Freshet\w+\.($sized|$long_suites)/" --skip "$host_tests"
 }
 step-repository() { run_tests --filter ^RepositoryTests; }
 step-reference() { run_tests --filter ^ReferenceTests; }

@@ -1,5 +1,4 @@
 import FreshetCore
-import TestSupport
 import Testing
 
 @testable import FreshetSimulator
@@ -28,7 +27,7 @@ struct TreeSimulationTests {
     @Test("Without loss nothing is late, whoever comes and goes")
     func churn() throws {
         let plan = try scenario("churn: 3000, \"churn-from\": \"6s\"", duration: 25)
-        for seed in TestSize.first(1, of: UInt64(2)...4) {
+        for seed in 2...4 as ClosedRange<UInt64> {
             let result = TreeResult(running: plan, seed: seed)
             #expect(result.violation == nil, "seed \(seed)")
             #expect(
@@ -43,7 +42,7 @@ struct TreeSimulationTests {
         var plan = try scenario("\"uplinks\": \"equal\"", duration: 50)
         plan.children = 3
         plan.sourceChildren = 3
-        for share in TestSize.first(1, of: [50_000, 0]) {
+        for share in [0, 50_000] {
             plan.strangerShare = share
             let result = TreeResult(running: plan, seed: 3)
             #expect(result.violation == nil)
@@ -67,7 +66,7 @@ struct TreeSimulationTests {
     @Test("Relays that stop hearing for a moment do not leave a small tree deeper than need be")
     func flatness() throws {
         let plan = try hundred("strike: \"deaf\", every: \"1500ms\"", duration: 40)
-        for seed in TestSize.first(1, of: [UInt64(4), 9]) {
+        for seed in [4, 9] as [UInt64] {
             #expect(TreeResult(running: plan, seed: seed).violation == nil, "seed \(seed)")
         }
     }
@@ -76,7 +75,7 @@ struct TreeSimulationTests {
     func stalled() throws {
         var plan = try hundred("packets: 200, strike: \"stall\", every: \"30s\"", duration: 12)
         plan.limits.depth = 6
-        for seed in TestSize.first(1, of: UInt64(1)...4) {
+        for seed in 1...4 as ClosedRange<UInt64> {
             let result = TreeResult(running: plan, seed: seed)
             #expect(result.violation == nil, "seed \(seed)")
             #expect(result.totals.moveCount > 0)
@@ -112,7 +111,7 @@ struct TreeSimulationTests {
     func injectedFailures(injectedFailure: String) throws {
         let plan = try scenario(
             "strike: \"\(injectedFailure)\", at: \"10s\", every: \"2s\", lasting: \"2s\"", duration: 24)
-        for seed in TestSize.first(1, of: UInt64(1)...2) {
+        for seed in 1...2 as ClosedRange<UInt64> {
             let result = TreeResult(running: plan, seed: seed)
             #expect(result.violation == nil, "seed \(seed)")
             #expect(result.totals.loopCount == 0)

@@ -1,13 +1,12 @@
 import FreshetCore
 import FreshetOverlay
-import TestSupport
 import Testing
 
 /// Segments that miss what all miss get no NACK for it, and those that have it get one in time.
 @Suite struct GroupRepairYieldTests {
     @Test("Requests for a loss that all share are few, those that stay on a segment counted too")
     func segmentsGetNoNackForWhatAllHaveLost() {
-        for seed in TestSize.first(1, of: UInt64(1)...3) {
+        for seed in 1...3 as ClosedRange<UInt64> {
             let bench = GroupRepairRequesterTests.islands(12, of: 40, seed: seed, estimate: 480)
             bench.run(to: .zero + .milliseconds(3500))
             for round in 0..<16 as Range<Int64> {
@@ -96,7 +95,7 @@ import Testing
 
     @Test("A group whose designated requester is gone is healed in time by those who yielded")
     func theDesignatedRequestersSilenceIsNoticed() {
-        for seed in TestSize.first(1, of: UInt64(1)...3) {
+        for seed in 1...3 as ClosedRange<UInt64> {
             let bench = GroupRepairRequesterTests.islands(12, of: 10, seed: seed, estimate: 120)
             bench.run(to: .zero + .milliseconds(3500))
             _ = GroupRepairRequesterTests.lose(1000, of: bench)

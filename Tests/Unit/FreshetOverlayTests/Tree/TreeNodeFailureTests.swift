@@ -2,7 +2,6 @@ import FreshetCoordinator
 import FreshetCore
 import FreshetOverlay
 import FreshetWire
-import TestSupport
 import Testing
 
 /// What members do when others fail, leave or go mad, in small worlds of virtual time.
@@ -15,7 +14,7 @@ import Testing
         return inner.isEmpty ? nil : inner[Int(random.below(UInt64(inner.count)))]
     }
 
-    @Test(arguments: Fault.allCases, TestSize.first(1, of: [1, 4]))
+    @Test(arguments: Fault.allCases, [1, 4])
     func oneInnerRelayFailsAndNobodyMissesAPacket(fault: Fault, seed: Int) throws {
         var settings = TreeWorld.Settings()
         settings.seed = UInt64(seed)
@@ -51,7 +50,7 @@ import Testing
     }
 
     /// Two in five are behind a port-restricted cone and forward like others; one in five behind a symmetric NAT is a leaf.
-    @Test(arguments: TestSize.first(1, of: 1...3))
+    @Test(arguments: 1...3)
     func throughNatsATreeIsWholeAndStaysSoWhenRelaysFail(seed: Int) throws {
         var settings = TreeWorld.Settings()
         settings.seed = UInt64(seed)
