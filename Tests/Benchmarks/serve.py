@@ -11,6 +11,7 @@ program in $FRESHET_OTHER), and checked and unchecked (pipelines with and withou
 
 A channel has --rate, or less so that all have 200, and 0.5 at least. What is measured runs on the first core, source and
 clients on the second. CPU is user and system seconds for each gigabit offered, and memory the peak resident set.
+Own memory is the part of it that is no mapped file.
 Descriptors are for each channel, without its client. Exit status 1 when serve needs more than 36 MB and 2 MB a channel,
 delivers less than 95 %, or needs over a quarter of the watch processes' CPU with less than three quarters of its own in
 the kernel.
@@ -189,7 +190,7 @@ def measure(system: str, servers: list[Words], urls: Words, sources: list[Words]
         host.close()
     gigabits = len(urls) * rate * (end - start) / 1000
     return {"cpu": server.cpu(start, end) / gigabits, "kernel": (after[1] - before[1]) / max(1, sum(after) - sum(before)),
-            "memory": server.megabytes(), "delivered": delivered * 8e-9 / gigabits,
+            "memory": server.megabytes(), "own": server.own_megabytes(), "delivered": delivered * 8e-9 / gigabits,
             "descriptors": descriptors / len(urls) - 1}
 
 
@@ -200,8 +201,9 @@ def main(words: Words) -> int:
     raise_file_limit()
     mediamtx = mediamtx_program()
     missed = False
-    print("| channels | Mbit/s each | source | system | CPU-s/Gbit | in the kernel | peak MB | descriptors | delivered |")
-    print("|---" * 9 + "|")
+    print("| channels | Mbit/s each | source | system | CPU-s/Gbit | in the kernel | peak MB | own MB | descriptors "
+          "| delivered |")
+    print("|---" * 10 + "|")
     for count, source in itertools.product(map(int, options["channels"].split(",")), options["sources"].split(",")):
         rate, rows = min(options["rate"], max(0.5, 200 / count)), {}
         with tempfile.TemporaryDirectory() as folder:
@@ -217,7 +219,8 @@ def main(words: Words) -> int:
                 sources = source_commands(freshet_program(), source, system, media, count, rate)
                 row = rows[system] = measure(system, servers, urls, sources, rate, options["seconds"])
                 print(f"| {count} | {rate:g} | {source} | {system} | {row['cpu']:.2f} | {row['kernel']:.0%} | "
-                      f"{row['memory']:.0f} | {row['descriptors']:.1f} | {row['delivered']:.0%} |", flush=True)
+                      f"{row['memory']:.0f} | {row['own']:.0f} | {row['descriptors']:.1f} | {row['delivered']:.0%} |",
+                      flush=True)
         if own := rows.get("serve"):
             is_slow = "watch" in rows and own["cpu"] > rows["watch"]["cpu"] / 4 and own["kernel"] < 0.75
             missed |= is_slow or own["memory"] > 36 + 2 * count or own["delivered"] < 0.95

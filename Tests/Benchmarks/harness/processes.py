@@ -45,8 +45,13 @@ def thread_seconds(pid: int) -> dict[str, float]:
 
 def peak_kilobytes(pid: int) -> int | None:
     """The peak resident set of a process; None for a zombie."""
+    return status_kilobytes(pid, "VmHWM")
+
+
+def status_kilobytes(pid: int, name: str) -> int | None:
+    """A size from the status of a process; None for a zombie."""
     with open(f"/proc/{pid}/status") as file:
-        return next((int(line.split()[1]) for line in file if line.startswith("VmHWM")), None)
+        return next((int(line.split()[1]) for line in file if line.startswith(name)), None)
 
 
 def run_measured(benchmark: str, words: list[str]) -> tuple[float, float]:
@@ -81,6 +86,7 @@ class Process:
         self._output = output or os.devnull
         self._samples: list[tuple[float, float]] = []
         self._kilobytes: dict[int, int] = {}
+        self._anonymous_kilobytes: dict[int, int] = {}
         self._seconds: dict[int, float] = {}
         with open(self._output, "w") as file:
             for command in commands:
@@ -121,6 +127,10 @@ class Process:
         """The sum of the peak resident sets."""
         return sum(self._kilobytes.values()) / 1024
 
+    def own_megabytes(self) -> float:
+        """The sum of the most anonymous memory that was seen. It leaves out mapped files, which processes share."""
+        return sum(self._anonymous_kilobytes.values()) / 1024
+
     def result(self) -> Any:
         """The output, parsed as JSON; None if it is not JSON."""
         try:
@@ -154,6 +164,8 @@ class Process:
             self._seconds[child.pid] = cpu_seconds(child.pid)
             if kilobytes := peak_kilobytes(child.pid):
                 self._kilobytes[child.pid] = kilobytes
+            anonymous = status_kilobytes(child.pid, "RssAnon") or 0
+            self._anonymous_kilobytes[child.pid] = max(anonymous, self._anonymous_kilobytes.get(child.pid, 0))
         pid, status, usage = os.wait4(child.pid, os.WNOHANG)
         if pid:
             child.returncode = os.waitstatus_to_exitcode(status)
