@@ -14,7 +14,7 @@ enum CommandLineTool {
     }
 
     /// The program's version.
-    static let version = "0.5.0"
+    static let version = "0.6.0"
     /// What the program is.
     static let description =
         "Freshet sends one live MPEG-TS stream to many viewers: by IP multicast, by RIST, or through a relay tree in "
