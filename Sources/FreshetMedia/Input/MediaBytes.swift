@@ -18,6 +18,8 @@ class MediaBytes {
     var byteCount: Int64? { nil }
     /// True when ``seek(to:)`` works.
     var canSeek: Bool { false }
+    /// True at the end if that has come while the stream went on, so that it is in the middle of a frame.
+    var isCutShort: Bool { false }
     /// What to report about the bytes so far, once.
     func takeNotice() -> String? { nil }
 

@@ -109,18 +109,20 @@ final class ElementaryReader {
         if listed.track.isVideo, assembler.isAtBoundary { try flush(isWhole: true, ready: &ready) }
     }
 
-    /// The stream has ended: appends the frames that are still held.
-    func finish(ready: inout [TrackFrame]) throws(StageError) {
-        try flush(isWhole: false, ready: &ready)
+    /// The stream has ended: appends the frames that are still held, without an unfinished one if it `isCutShort`.
+    func finish(isCutShort: Bool = false, ready: inout [TrackFrame]) throws(StageError) {
+        try flush(isWhole: false, isCutShort: isCutShort, ready: &ready)
         try follower.finish(ready: &ready)
     }
 
-    private func flush(isWhole: Bool, ready: inout [TrackFrame]) throws(StageError) {
+    private func flush(isWhole: Bool, isCutShort: Bool = false, ready: inout [TrackFrame]) throws(StageError)
+    {
         lastArrival = nil
         hasArrivedSincePCR = false
         let last = assembler.finish(isWhole: isWhole)
         if let last { try read(last, ready: &ready) }
-        let frames = try parser.flush()
+        var frames = try parser.flush()
+        if isCutShort, last?.mayBeCutShort == true { _ = frames.popLast() }
         if isLive, last?.mayBeCutShort == true, last?.isDamaged == false { frames.last?.mayBeCutShort = true }
         // Headers whose picture has not come are no frame that a decoder takes, even in a whole PES packet.
         if isLive, !isWhole, let frame = frames.last, let headers,

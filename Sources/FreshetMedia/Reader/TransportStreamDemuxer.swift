@@ -70,7 +70,9 @@ final class TransportStreamDemuxer: FrameReader {
         if !bytes.canSeek { reader.noteWait(microseconds: wait.count / 1000) }
         isAtEnd = count == 0
         if isAtEnd {
-            do throws(StageError) { try reader.finish() } catch { throw failure ?? error }
+            do throws(StageError) { try reader.finish(isCutShort: bytes.isCutShort) } catch {
+                throw failure ?? error
+            }
         } else {
             try reader.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
         }

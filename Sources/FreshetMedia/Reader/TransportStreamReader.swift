@@ -111,11 +111,11 @@ final class TransportStreamReader {
         try pass(ready, drains: true)
     }
 
-    /// The stream has ended: makes events of all that is held.
-    func finish() throws(StageError) {
+    /// The stream has ended: makes events of all that is held. If it `isCutShort`, unfinished frames are left out.
+    func finish(isCutShort: Bool = false) throws(StageError) {
         if early != nil { try stopWaitingForTables() }
         var ready: [TrackFrame] = []
-        for reader in readers.all { try reader.finish(ready: &ready) }
+        for reader in readers.all { try reader.finish(isCutShort: isCutShort, ready: &ready) }
         if !hasStarted, first.isEmpty, ready.isEmpty, scrambledCount > 0 { throw scrambled }
         try pass(ready, drains: true)
         if tracks == nil, early == nil { try start(drains: true) }

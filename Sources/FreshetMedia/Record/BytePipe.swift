@@ -13,6 +13,7 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
     private var head = 0
     private var count = 0
     private var isClosed = false
+    private var isClosedEarly = false
     private var isAbandoned = false
     private let wakeup: Int32
 
@@ -57,9 +58,10 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
             .copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[from..<from + byteCount]))
     }
 
-    /// The writer has given everything.
-    func close() {
+    /// The writer has given everything, or it stops in the middle of a stream that `isCutShort`.
+    func close(isCutShort: Bool = false) {
         condition.lock()
+        if !isClosed { isClosedEarly = isCutShort }
         isClosed = true
         announce()
         condition.unlock()
@@ -83,6 +85,8 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
 
     /// True when the writer has given everything.
     var hasNoWriter: Bool { condition.withLock { isClosed } }
+
+    override var isCutShort: Bool { condition.withLock { isClosedEarly } }
 
     /// Waits for bytes, without limit: the writer closes the pipe at its end.
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {

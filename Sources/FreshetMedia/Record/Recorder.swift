@@ -71,6 +71,8 @@ public final class Recorder {
 
     /// How often the notices of the disk's threads are fetched while no packet comes.
     private static let reportInterval = Nanoseconds.seconds(1)
+    /// A stream that has been silent for so long has ended or paused, and is not in the middle of a frame.
+    private static let pauseInterval = Nanoseconds.milliseconds(500)
 
     private let options: Options
     private let container: MediaContainer
@@ -87,6 +89,7 @@ public final class Recorder {
     @exclusivity(unchecked) private var durationTimer: DurationTimer?
     /// Set for a segmented recording of frames or of a transport stream. Other bytes cannot be cut.
     @exclusivity(unchecked) private var outage: OutageTimer?
+    @exclusivity(unchecked) private var lastArrival = Instant.zero
 
     /// A recorder that has written nothing. Fails when `format=` is unknown, or a file may not be written.
     public init(_ options: Options) throws(StageError) {
@@ -181,6 +184,7 @@ public final class Recorder {
             }
             context.counters.add(.packetsIn)
             context.counters.add(.bytesIn, byteCount)
+            lastArrival = context.now
         }
         try flushIfDue(now: context.now)
         report(context: &context)
@@ -219,7 +223,8 @@ public final class Recorder {
     public func finish(context: inout StageContext) throws(StageError) -> Bool {
         defer { report(context: &context) }
         outage = nil
-        guard try completeFiles(), hasDiskCaughtUp else { return false }
+        let isCutShort = context.isStopping && context.now - lastArrival < Recorder.pauseInterval
+        guard try completeFiles(isCutShort: isCutShort), hasDiskCaughtUp else { return false }
         try disk?.check()
         if case .undecided = mode { throw .failure("nothing came: \(options.path) was not written") }
         guard disk?.hasBegun == true else { throw .failure("no frame came: \(options.path) was not written") }
@@ -230,12 +235,12 @@ public final class Recorder {
     var hasDiskCaughtUp: Bool { disk?.isDone(waiting: .milliseconds(100)) ?? true }
 
     /// Writes what demuxer and encoders still hold, and completes the open files; false when the worker needs more time.
-    private func completeFiles() throws(StageError) -> Bool {
+    private func completeFiles(isCutShort: Bool = false) throws(StageError) -> Bool {
         switch mode {
         case .undecided, .interruptedRemux: break
         case .stream(let recording): recording.finish()
         case .frames(let writer, _): try writer.finish()
-        case .remux(let worker, _): return try worker.finish(waiting: 100)
+        case .remux(let worker, _): return try worker.finish(waiting: 100, isCutShort: isCutShort)
         }
         return true
     }

@@ -65,9 +65,9 @@ final class RemuxWorker {
     }
 
     /// Ends the input and waits up to `milliseconds` for the worker to complete what it writes; true when it
-    /// has.
-    func finish(waiting milliseconds: Int) throws(StageError) -> Bool {
-        pipe.close()
+    /// has. An input that `isCutShort` ends in the middle of its frames.
+    func finish(waiting milliseconds: Int, isCutShort: Bool = false) throws(StageError) -> Bool {
+        pipe.close(isCutShort: isCutShort)
         return try thread?.hasEnded(waiting: milliseconds) ?? true
     }
 }

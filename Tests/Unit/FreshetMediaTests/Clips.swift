@@ -187,8 +187,8 @@ final class Bench {
         return bytes
     }
 
-    /// Records `bytes` as a line of seven-packet pieces.
-    func record(_ bytes: [UInt8], _ options: Recorder.Options) throws {
+    /// Records `bytes` as a line of seven-packet pieces. With `stopDelay`, the recorder is stopped so long after the last.
+    func record(_ bytes: [UInt8], _ options: Recorder.Options, stopDelay: Nanoseconds? = nil) throws {
         let recorder = try Recorder(options)
         var batch = PacketBatch(capacity: 64)
         var place = 0
@@ -200,6 +200,10 @@ final class Bench {
                 place = end
             }
             try recorder.take(&batch, context: &context)
+        }
+        if let stopDelay {
+            context.isStopping = true
+            context.now = context.now + stopDelay
         }
         while try !recorder.finish(context: &context) {}
     }

@@ -29,6 +29,31 @@ import Testing
         return String(flags.prefix(1))
     }
 
+    @Test(arguments: ["mkv", "mp4"])
+    func `a recording that is stopped at any packet has only whole frames, and says nothing of that`(
+        ending: String
+    ) throws {
+        let path = try clips.make("a.ts", Self.arguments)
+        let source = try Clips.read(path)
+        let pictures = Set(try Contents(path).pictures)
+        for count in stride(from: 300, to: 360, by: 5) {
+            let bench = Bench()
+            let recorded = clips.path("\(count).\(ending)")
+            try bench.record(Array(source[..<(count * 188)]), .copying(to: recorded), stopDelay: .zero)
+            let found = try Contents(recorded).pictures
+            #expect(found.count > 10 && pictures.isSuperset(of: found), "after \(count) packets")
+            #expect(bench.notices() == [], "after \(count) packets")
+        }
+    }
+
+    @Test(arguments: [nil, Nanoseconds.seconds(1)])
+    func `a stream that has ended keeps a last frame that may be whole`(stopDelay: Nanoseconds?) throws {
+        let source = try Clips.read(try clips.make("a.ts", "\(Clips.video) \(Clips.h264) -qp 5"))
+        // Without its last packet, the stream ends as one whose last frame needs no stuffing.
+        try Bench().record(source.dropLast(188), .copying(to: clips.path("b.mkv")), stopDelay: stopDelay)
+        #expect(try Contents.times(clips.path("b.mkv"), 0).count == 30)
+    }
+
     @Test func segmentsOfATransportStreamHoldEachPacketOnceAndPlayAlone() throws {
         let source = try Clips.read(try clips.make("a.ts", Self.arguments))
         var options = Recorder.Options(path: clips.path("part.ts"))
