@@ -10,6 +10,7 @@ import itertools
 import mmap
 import os
 import pathlib
+import shutil
 import struct
 import subprocess
 import sys
@@ -142,6 +143,26 @@ def watch_turns_a_language_on(lab):
         viewer.expect(cues, SCREEN_TOLERANCE)
     assert "the stream lists no subtitles in fre; it has ger, eng" in other.log, other.log
     assert len(without.looks) > 10 * RATE and not list(films.faults(without.looks, [], 0)), without.looks
+
+
+@screens.test([""] * 3)
+def a_track_without_a_language_is_shown(lab):
+    films.two_languages(lab.folder, films.spaced(GERMAN), films.spaced(ENGLISH))
+    (lab.folder / "film.de.srt").rename(lab.folder / "film.srt")
+    shutil.copy(lab.folder / "film.srt", lab.folder / "plain.srt")
+    beside = GROUP.replace(":5004", ":5014")
+    lab.source.freshet(f"send plain.mkv --loop --duration 40 --to {GROUP}")
+    lab.source.freshet(f"send film.mkv --loop --duration 40 --to {beside}")
+    recorder = lab.relays[1].freshet(f"record {beside} first.ts --duration 1")
+    assert recorder.process.wait(TIMEOUT) == 0, recorder.log
+    choices = [(GROUP, "fr", GERMAN), (beside, "und", GERMAN), (beside, "en", ENGLISH)]
+    viewers = []
+    for screen, (url, language, cues) in zip(lab.screens, choices, strict=True):
+        watch = screen.freshet(f"watch {url} --player mpv --subtitles {language}")
+        viewers.append((Viewer(f"mpv in {language}", of_screen(screen)), cues, watch))
+    for viewer, cues, watch in viewers:
+        viewer.expect(cues, SCREEN_TOLERANCE)
+        assert ("some subtitles state no language" in watch.log) == (cues is ENGLISH), watch.log
 
 
 @screens.test([""])

@@ -19,6 +19,7 @@ struct MPVSteering {
     private var isLoadPending = false
     /// The last load has reached its first picture or sound.
     private var isLoaded = false
+    private var subtitleNumber: Int?
     /// Whether the player has a position of its sound; `nil` until it has played.
     private var hasSound: Bool?
     private var lastPicture: Double?
@@ -45,6 +46,14 @@ struct MPVSteering {
     func setTitle(_ title: String) {
         var writer = JSONWriter()
         writer.object { $0.member("command", ["set_property", "force-media-title", title]) }
+        socket.write(line: writer.text)
+    }
+
+    /// Shows the subtitle track with `number`; `nil` leaves the choice to mpv's list of languages.
+    mutating func selectSubtitles(_ number: Int?) {
+        guard exchange(&subtitleNumber, with: number) != number else { return }
+        var writer = JSONWriter()
+        writer.object { $0.member("command", ["set", "sid", number.map(String.init) ?? "auto"]) }
         socket.write(line: writer.text)
     }
 

@@ -83,8 +83,8 @@ enum Player: String, CaseIterable {
         if hasDisplay { words.append("--force-window=immediate") }
         if window.isFullscreen { words.append("--fullscreen") }
         if let language = window.subtitles {
-            let codes = language.codes + [Language.undetermined.code]
-            words += ["--sid=auto", "--sub-visibility=yes", "--slang=\(codes.joined(separator: ","))"]
+            let codes = language.codes.joined(separator: ",")
+            words += ["--sid=auto", "--sub-visibility=yes", "--slang=\(codes)"]
         }
         if let tile = window.tile { words += ["--vf-append=lavfi=[\(tile.cropFilter)]", "--keepaspect=no"] }
         return words

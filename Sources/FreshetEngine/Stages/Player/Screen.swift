@@ -113,6 +113,7 @@ struct Screen: ~Copyable {
     /// Looks after the player; call this many times a second. Returns the player's end, once that has come.
     mutating func check(at now: Instant) -> PlayerProcess.End? {
         steering?.requestPosition(at: now)
+        steering?.selectSubtitles(subtitles?.unlabelledNumber)
         if feed.hasResumed(at: now), process?.player == .vlc, !isClosed { feed.loadAtNextKeyframe(now) }
         if case let title = service.title ?? fallbackTitle, title != window.title {
             window.title = title
