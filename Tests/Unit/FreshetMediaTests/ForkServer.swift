@@ -15,6 +15,7 @@ final class ForkServer: @unchecked Sendable {
             + "/fork-server.so"
         let source = Repository.path("Tests/Support/ForkServer/fork_server.c")
         _ = try Clips.spawn("clang", ["-shared", "-fPIC", "-Wall", "-o", path, source, "-ldl"])
+        atexit { ForkServer.endAll() }
         return path
     }
 
@@ -48,6 +49,13 @@ final class ForkServer: @unchecked Sendable {
         if answer != nil { idle.withLock { $0[program, default: []].append(server) } }
         guard answer == 0 else { throw Clips.ToolFailure(program, arguments, scratch.text("errors")) }
         return scratch.bytes("output")
+    }
+
+    /// Only a server that has been waited for counts in the CPU time of the tests.
+    private static func endAll() {
+        let servers = idle.withLock { Array($0.values.joined()) }
+        for server in servers { try? server.requests.fileHandleForWriting.close() }
+        for server in servers { server.process.waitUntilExit() }
     }
 
     private func answer() -> UInt8? { (try? answers.fileHandleForReading.read(upToCount: 1))?.first }
