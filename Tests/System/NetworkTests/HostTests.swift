@@ -141,7 +141,7 @@ struct HostTests {
             let recorder = try start(calls, "record", place.url(), scratch.file("out"), "--latency", "1000")
             try await place.isHeard(by: recorder)
             let sent = try await start(calls, "send", input, "--speed", "4", "--to", place.url()).end()
-            #expect(sent.status == 0 && sent.errors.isEmpty, "\(sent)")
+            #expect(sent.status == 0 && sent.complaints.isEmpty, "\(sent)")
             try await expectExact("out", by: recorder)
             let ended = try await start("epoll_pwait2,epoll_wait", "watch", Place.local().url()).end()
             #expect(ended.status == 1 && ended.errors.contains("cannot wait"), "\(ended)")
