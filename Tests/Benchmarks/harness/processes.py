@@ -45,13 +45,13 @@ def thread_seconds(pid: int) -> dict[str, float]:
 
 def peak_kilobytes(pid: int) -> int | None:
     """The peak resident set of a process; None for a zombie."""
-    return status_kilobytes(pid, "VmHWM")
+    return memory_kilobytes(pid).get("VmHWM")
 
 
-def status_kilobytes(pid: int, name: str) -> int | None:
-    """A size from the status of a process; None for a zombie."""
+def memory_kilobytes(pid: int) -> dict[str, int]:
+    """The peak resident set and the anonymous memory of a process, by their names in its status; empty for a zombie."""
     with open(f"/proc/{pid}/status") as file:
-        return next((int(line.split()[1]) for line in file if line.startswith(name)), None)
+        return {line.partition(":")[0]: int(line.split()[1]) for line in file if line.startswith(("VmHWM", "RssAnon"))}
 
 
 def run_measured(benchmark: str, words: list[str]) -> tuple[float, float]:
@@ -162,9 +162,10 @@ class Process:
         """Notes what a child has used, and reaps it if it has ended."""
         with suppress(OSError):
             self._seconds[child.pid] = cpu_seconds(child.pid)
-            if kilobytes := peak_kilobytes(child.pid):
+            sizes = memory_kilobytes(child.pid)
+            if kilobytes := sizes.get("VmHWM"):
                 self._kilobytes[child.pid] = kilobytes
-            anonymous = status_kilobytes(child.pid, "RssAnon") or 0
+            anonymous = sizes.get("RssAnon", 0)
             self._anonymous_kilobytes[child.pid] = max(anonymous, self._anonymous_kilobytes.get(child.pid, 0))
         pid, status, usage = os.wait4(child.pid, os.WNOHANG)
         if pid:
