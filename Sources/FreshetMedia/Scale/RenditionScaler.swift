@@ -7,6 +7,9 @@ import FreshetWire
 /// A rendition begins at the first keyframe at which the source is known to have its size and more than its bit rate.
 /// A backup says nothing about the source. If it plays first, all renditions begin with it.
 final class RenditionScaler {
+    /// How long the other streams wait for a video that has stopped.
+    static let videoTimeout = Nanoseconds.milliseconds(500)
+
     /// What to tell the user, until it is taken.
     var notices: [String] = []
     /// Frames that were left out because of ``lag``.
@@ -41,8 +44,11 @@ final class RenditionScaler {
     /// The packets that follow came at `arrival`, and have waited for `lag`.
     func note(arrival: Instant, lag: Nanoseconds) throws(StageError) {
         (self.arrival, self.lag) = (arrival, lag)
-        // The other streams do not wait for a video that has stopped.
-        guard arrival - videoArrival > .milliseconds(500) else { return }
+        if arrival - videoArrival > RenditionScaler.videoTimeout { try flush() }
+    }
+
+    /// Writes the last frame of a video that has stopped, and the packets of the other streams that wait behind it.
+    func flush() throws(StageError) {
         if assembler.isAtBoundary {
             if let last = assembler.finish(isWhole: true) { try decode(last) }
             try decoder?.decodeLastFrame(encode)

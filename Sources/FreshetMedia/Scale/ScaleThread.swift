@@ -18,6 +18,8 @@ package final class ScaleThread {
         var output: [(height: Int, bytes: ArraySlice<UInt8>)] = []
         var notices: [String] = []
         var skippedCount = 0
+
+        var hasWork: Bool { !input.isEmpty || isClosed }
     }
 
     /// What waits beyond this is dropped. Leaving frames out keeps the queue far shorter.
@@ -61,8 +63,16 @@ package final class ScaleThread {
     {
         var framer = TSFramer()
         while true {
+            let hasWork = exchange.condition.withLock {
+                exchange.condition.wait(timeout: RenditionScaler.videoTimeout) { exchange.hasWork }
+            }
+            // Otherwise the end of this input would come with the next one, which may have another audience.
+            if !hasWork {
+                try scaler.flush()
+                publish(scaler, to: exchange, wakeup: wakeup)
+            }
             let next: (bytes: [UInt8], arrival: Instant, lag: Nanoseconds)? = exchange.condition.withLock {
-                exchange.condition.wait { !exchange.input.isEmpty || exchange.isClosed }
+                exchange.condition.wait { exchange.hasWork }
                 guard !exchange.input.isEmpty else { return nil }
                 let (bytes, time, isBackup) = exchange.input.removeFirst()
                 exchange.inputByteCount -= bytes.count
