@@ -175,6 +175,11 @@ class Batch:
     def await_channels(self, count):
         self.live.wait("the channels", lambda: self.log().count("] started") >= count * len(self.sequences))
 
+    def await_sources(self):
+        """A channel counts as silent until its status is next sampled, and opening it then would restart it."""
+        for each in self.sequences:
+            self.live.wait("the sources", lambda name=each.name: self.live.channel(name)["state"] == "running")
+
     def crash(self):
         start = time.time()
         self.service.kill()
@@ -200,6 +205,7 @@ class Batch:
             senders.append(asyncio.create_task(each.source.send()))
             await asyncio.sleep(0.01)
         await asyncio.sleep(model.Past.PROBATION)
+        await asyncio.to_thread(self.await_sources)
         for index, count in enumerate(STEP_COUNTS):
             if index > 0:
                 await asyncio.to_thread(self.crash)
