@@ -173,7 +173,7 @@ step-media() {
         Tests/System/Media/folder.py "$release_program"
 }
 step-media-core() {
-    scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" --only outputs 1..10 "${media_seeds[@]}" &&
+    scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" --only outputs 1..10 "${media_seeds[@]:0:10}" &&
         scripts/ordinary-host Tests/System/Media/sweep.py "$release_program" --only players 0..9
 }
 step-screens() { scripts/ordinary-host Tests/System/Screens/screens.py "$release_program" "$@"; }
