@@ -207,6 +207,11 @@ class Sequence:
         self.record()
 
     def remove(self):
+        def running_count():
+            return self.log().count("] started") - self.log().count("] stopped")
+
+        # A channel that is removed before it has started does not log its end.
+        self.live.wait("the channels", lambda: running_count() >= len(PORTS) * self.is_present)
         count = self.log().count("] stopped") + len(PORTS) * self.is_present
         self.is_present = False
         self.reload()
