@@ -6,6 +6,7 @@ the channels, and restart the service. Nothing may be deleted before its time, a
 usage: retention.py PROGRAM FIRST LAST"""
 
 import concurrent.futures
+import contextlib
 import dataclasses
 import json
 import os
@@ -49,6 +50,8 @@ class File:
     # For how long it must stay.
     promise: float
     run: int
+    # It tells this file from a later one of the same name: the numbers begin again when all files have expired.
+    descriptor: int
     # A new process must believe the clock. So much older does the file seem to it, and will it seem to the next one.
     seems_older: float = 0
     will_seem_older: float = 0
@@ -148,9 +151,12 @@ class Sequence:
         self.live.wait("the end of the writes", is_quiet)
 
     def note_new_files(self, start):
+        self.check_deletions()
         for name, files in self.files.items():
             for path in self.on_disk(name) - set(files):
-                files[path] = File(start, self.now, self.limit, LIMITS[self.limit], self.run)
+                # A short limit may have deleted it since it was listed.
+                with contextlib.suppress(FileNotFoundError):
+                    files[path] = File(start, self.now, self.limit, LIMITS[self.limit], self.run, os.open(path, os.O_PATH))
 
     def skip(self, seconds=None):
         seconds = seconds or round(LIMITS[self.limit] * self.chance.choice([0.3, 0.6, 0.9, 1.5]))
@@ -241,7 +247,7 @@ class Sequence:
             for path, file in list(files.items()):
                 age = self.now - file.earliest
                 file.may_go |= age + file.seems_older + TOLERANCE >= file.promise
-                if path not in present:
+                if path not in present or os.fstat(file.descriptor).st_nlink == 0:
                     assert file.may_go, f"{path} was deleted after {age:.0f} s: {file}"
                     del files[path]
 
