@@ -51,6 +51,8 @@ extension StageParameter {
         package static let streamSecretFile = Traits(rawValue: 1 << 13)
         /// The path of an access token.
         package static let tokenFile = Traits(rawValue: 1 << 14)
+        /// An age or a size beyond which stored media is deleted. It needs a unit.
+        package static let retentionLimit = Traits(rawValue: 1 << 15)
 
         /// All kinds of files with secrets.
         package static let anySecretFile: Traits = [

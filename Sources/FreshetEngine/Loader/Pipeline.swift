@@ -43,6 +43,7 @@ public struct Pipeline: Sendable {
 
     /// Throws for what its stages would refuse, as far as that shows without a file, a socket or a name lookup.
     package func checkWithoutOpening() throws(PipelineError) {
+        if let unclearLimit { throw unclearLimit }
         for stage in stages.flattened {
             let hasStreamURLs = stage.has([.receivesDatagrams, .sendsDatagrams])
             let urls = hasStreamURLs ? stage.urls(declared: [.source, .destination]) : []

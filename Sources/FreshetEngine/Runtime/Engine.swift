@@ -27,6 +27,7 @@ public final class Engine {
 
     /// Makes every stage of `pipeline`; opens nothing yet.
     public init(_ pipeline: Pipeline, options: EngineOptions = EngineOptions()) throws(PipelineError) {
+        if let error = pipeline.unclearLimit { throw error }
         self.pipeline = pipeline
         self.options = options
         seed = options.seed ?? SystemRandom.next()

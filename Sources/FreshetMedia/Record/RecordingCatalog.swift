@@ -61,9 +61,7 @@ final class RecordingCatalog {
             if hasRetention { SegmentMark.migrateNote(of: options.indexPath, in: earlier.folder, like: mark) }
             listed += listMarkedFiles(beside: listed, in: index)
         }
-        guard hasRetention else { return }
-        options.retention.warnings(segment: options.segment).forEach(report)
-        beginRetention(listed: listed)
+        if hasRetention { beginRetention(listed: listed) }
     }
 
     private func beginRetention(listed: [RecordedFile]) {
@@ -191,7 +189,7 @@ extension RecordingRetention {
     ) {
         let renamed = former.filter { !WriterLock.isHeld(path: $0.path) }.flatMap(\.files)
         self.init(
-            options.retention, segment: options.segment, folder: folder.path,
+            options.retention, folder: folder.path,
             earlier: renamed + options.fileRule.unlistedFiles(of: options.path) + listed,
             rule: options.fileRule)
     }

@@ -18,7 +18,7 @@ struct RetainedFiles {
     private var lag: Int64
 
     /// Those of `files` that are still what their index says. They were written before this retention began.
-    init(earlier files: [RecordedFile] = [], lag: Int64, clock: RecordingClock) {
+    init(earlier files: [RecordedFile], lag: Int64, clock: RecordingClock) {
         self.lag = lag
         for file in files {
             guard let modified = file.modificationTime else { continue }
@@ -47,17 +47,10 @@ struct RetainedFiles {
         return file
     }
 
-    /// Removes and returns the files for which `isRemoved` holds.
-    @discardableResult
-    mutating func remove(where isRemoved: (RecordedFile) -> Bool) -> RetainedFiles {
-        var removed = self
-        removed.entries = []
-        removed.byteCount = 0
+    /// Removes the files for which `isRemoved` holds.
+    mutating func remove(where isRemoved: (RecordedFile) -> Bool) {
         byteCount = 0
-        for entry in exchange(&entries, with: []) {
-            if isRemoved(entry.file) { removed.append(entry) } else { append(entry) }
-        }
-        return removed
+        for entry in exchange(&entries, with: []) where !isRemoved(entry.file) { append(entry) }
     }
 
     /// The oldest file, if it was last written more than `age` ago.

@@ -18,8 +18,6 @@ package final class RewindRetention: @unchecked Sendable {
     private struct State {
         /// As the channel has them, or else as the folder has saved them.
         let limits: RetentionLimits
-        /// What the folder's file `keep` is to say.
-        let savedAge: Nanoseconds
         var retention: RecordingRetention
         var hasFailedToSave = false
     }
@@ -45,12 +43,14 @@ package final class RewindRetention: @unchecked Sendable {
             let paths = folder.segmentPaths
             if !paths.isEmpty { outcome.hasSegments = true }
             let own = limits[folder]
-            guard let limits = own ?? folder.savedAge.map({ RetentionLimits(rewind: $0, text: "") }) else {
+            guard let limits = own ?? folder.savedAge.map(RetentionLimits.init(age:)) else {
                 continue
             }
             var state = former.removeValue(forKey: folder)
             if state?.limits != limits {
-                state = makeState(of: folder, limits, paths: paths, isOwn: own != nil)
+                let retention = RecordingRetention(
+                    limits, folder: folder.path + "/", earlier: completeFiles(at: paths))
+                state = State(limits: limits, retention: retention)
             }
             guard var state = state.take() else { continue }
             update(&state, of: folder, paths: paths, savesAge: own != nil && found.contains(folder))
@@ -67,22 +67,6 @@ package final class RewindRetention: @unchecked Sendable {
         return outcome
     }
 
-    /// A limit that looks like a slip is not saved over a longer one, which other services go on applying.
-    private func makeState(of folder: RewindFolder, _ limits: RetentionLimits, paths: [String], isOwn: Bool)
-        -> State
-    {
-        let segment = RewindFolder.segment(for: limits.age)
-        let savedAge = folder.savedAge ?? .zero
-        var applied = limits
-        applied.isAgeHarmless = savedAge <= limits.age
-        var retention = RecordingRetention(
-            applied, segment: segment, folder: folder.path + "/", earlier: completeFiles(at: paths))
-        if isOwn { retention.notices = limits.warnings(segment: segment) + retention.notices }
-        return State(
-            limits: limits, savedAge: applied.isAgeDoubtful(segment: segment) ? savedAge : limits.age,
-            retention: retention)
-    }
-
     private func update(_ state: inout State, of folder: RewindFolder, paths: [String], savesAge: Bool) {
         let known = state.retention.paths
         state.retention.forget(known.subtracting(paths))
@@ -91,7 +75,7 @@ package final class RewindRetention: @unchecked Sendable {
         }
         state.retention.apply()
         guard savesAge else { return }
-        do { try folder.save(age: state.savedAge) } catch {
+        do { try folder.save(age: state.limits.age) } catch {
             if !exchange(&state.hasFailedToSave, with: true) { state.retention.notices.append(error.message) }
         }
     }

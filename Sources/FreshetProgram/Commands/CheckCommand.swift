@@ -64,6 +64,7 @@ enum CheckCommand {
             else { throw error }
             pipeline = try check(given + [example(name)])
         }
+        if let error = pipeline.unclearLimit { throw error }
         if options.showsPipeline { Terminal.write(command.text, to: 1) }
         if !options.isQuiet { Terminal.print(PipelineDiagram.draw(pipeline, masksSecrets: true)) }
         // An example's file is not missed.

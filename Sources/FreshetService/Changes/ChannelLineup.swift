@@ -91,12 +91,14 @@ struct ChannelLineup {
 extension ServiceConfiguration {
     /// What `freshet check` says about the channels with the API's changes. Throws for a state file that cannot be used.
     package func checkSavedChanges() throws(PipelineError) -> (lines: [String], warnings: [String]) {
+        if let refusal = (channels + imports.samples).lazy.compactMap(\.refusal).first { throw refusal }
         guard let statePath else { return ([diagram], ShowWarnings.of(channels, in: self)) }
         let file = StateFile(path: statePath)
         let lineup = ChannelLineup(self, try file.read(isOwner: false))
         let problem = token.isEmpty ? nil : file.writeProblem
         let warnings =
             ShowWarnings.of(lineup.channels, in: self) + lineup.discarded + lineup.refused
+            + lineup.channels.compactMap(\.refusal?.message)
             + (problem.map { [$0] } ?? [])
         if lineup.kept.isEmpty { return ([diagram], warnings) }
         // An entry that the API has closed keeps its name.

@@ -43,6 +43,7 @@ struct ChannelRequest {
         do throws(PipelineError) {
             definition = try merge.definition(with: isChangeUnused && keepsChange ? nil : change)
             try ChannelRequest.check(definition, follows: request)
+            if !keepsChange, let refusal = definition.refusal { throw refusal }
         } catch {
             let present = protection.settingNames + (isPatch ? [] : (settings.members ?? []).map(\.name))
             throw ChannelRequest.explained(error, keeping: Set(present.filter { request[$0] == nil }))

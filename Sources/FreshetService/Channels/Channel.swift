@@ -219,6 +219,7 @@ final class Channel {
     }
 
     private func start(at now: Instant) {
+        if let refusal = definition.plan.unclearLimit { return planRestart(after: refusal, at: now) }
         let byteCount = definition.plan.servesHTTP ? definition.ringByteCount : 0
         switch resources.admission.decide(bufferByteCount: byteCount, hasRun: hasRun, at: now) {
         case .admitted(let claim): start(with: claim, at: now)
@@ -354,7 +355,9 @@ final class Channel {
     }
 
     private func expireIdleRecordings(at now: Instant) {
-        guard run == nil, !isRemoved, status.state == .idle || schedule.deadline == nil else { return }
+        guard run == nil, !isRemoved, status.state == .idle || schedule.deadline == nil,
+            definition.refusal == nil
+        else { return }
         if idleRecordings == nil { idleRecordings = IdleRecordings(definition, files: resources.files) }
         for warning in idleRecordings?.advance(to: now) ?? [] { reporter.log(.warning, warning) }
     }

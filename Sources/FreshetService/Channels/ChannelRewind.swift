@@ -28,7 +28,9 @@ struct ChannelRewind {
         index.hiddenBefore = definition.rewindStart?.milliseconds ?? 0
         index.isReceivedLive = definition.plan.has(.receivesDatagrams)
         let stage = definition.plan.rewindStage
-        limits = stage.map { RecordStage.rewindLimits($0.arguments) }
+        limits =
+            stage == nil || definition.refusal != nil
+            ? nil : RetentionLimits(age: definition.plan.rewindWindow)
         let next = (stage.map { PipelineDiagram.text([$0]) } ?? "", definition.isConfined)
         guard exchange(&followed, with: next) != next else { return }
         var record = stage.flatMap { $0.has(.records) ? try? RecordStage.options($0.arguments) : nil }

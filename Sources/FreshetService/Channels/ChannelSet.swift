@@ -55,6 +55,12 @@ final class ChannelSet {
     /// Reads what `configuration` needs beside itself: the API's changes, and the key of viewers' tokens.
     func prepare(_ configuration: ServiceConfiguration) throws(PipelineError) -> ChannelLineup {
         let lineup = try editor.lineup(for: configuration)
+        // A start goes on without the refused channels, unless it has no other. A reload must not end a channel.
+        let refused = lineup.channels.filter {
+            $0.refusal != nil && channel($0.name)?.definition.refusal == nil
+        }
+        let hasOthers = refused.count < lineup.channels.count + lineup.imports.channels.count
+        if hasStarted || !hasOthers, let refusal = refused.first?.refusal { throw refusal }
         for definition in lineup.channels {
             guard let channel = channel(definition.name),
                 let problem = channel.keyProblem(of: definition) ?? channel.changedKeyProblem(of: definition)

@@ -140,6 +140,11 @@ struct ChannelDefinition: Sendable {
         redaction = Redaction(plan.pipeline.stages)
     }
 
+    /// Why it is refused, while the service's other channels run.
+    var refusal: PipelineError? {
+        plan.unclearLimit.map { .usage("channel \(name): \($0.message)", at: $0.location) }
+    }
+
     /// The paths of its recordings, its cache and its SDP file.
     var keptPaths: [String] {
         let others = plan.allStages.flatMap(\.argumentTexts).filter { ["cache", "sdp"].contains($0.name) }

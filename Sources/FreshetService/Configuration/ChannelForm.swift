@@ -20,7 +20,9 @@ enum ChannelForm: String, CaseIterable {
 
     /// The names of all options that a channel may have beside its source and outputs.
     static let settingNames = Set(allCases.flatMap { $0.description.parameters.map(\.name) })
-        .subtracting(["source", "input", "to", "output", "http"]).filter { !$0.contains(".") }
+        .subtracting(["source", "input", "to", "output", "http"]).union(["cache-keep"]).filter {
+            !$0.contains(".")
+        }
         .sorted()
 
     /// The options that take several values.

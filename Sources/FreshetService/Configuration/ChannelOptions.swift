@@ -25,6 +25,8 @@ struct ChannelOptions {
     let requiresHTTP: Bool
     /// The other options.
     private(set) var others: [Setting] = []
+    /// Set when `keep` may be meant for the cache or for the recording.
+    private(set) var unclearLimit: PipelineError?
 
     /// Takes all that is left of `settings`, which are those of the channel `name` at `location`.
     init(_ name: String, at location: SourceLocation, _ settings: inout Settings) throws(PipelineError) {
@@ -84,15 +86,16 @@ struct ChannelOptions {
     /// `record` is a path, or an object with `output` and the options of the recording.
     private mutating func readRecording(_ value: JSON5Value?) throws(PipelineError) {
         // Beside `record`, format and streams are those of the input.
-        // Beside a cache, keep is the cache's.
-        let hasCache = others.contains { $0.name == "cache" || $0.name == "serve" }
+        let isKeepForCache = try readCacheKeep(beside: value)
         func isForRecording(_ setting: Setting) -> Bool {
-            if setting.name == "keep" { return !hasCache }
+            if setting.name == "keep" { return !isKeepForCache }
             return ChannelForm.recordingNames.contains(setting.name)
                 && ChannelForm.parameter(ofRecording: setting.name) == setting.name
         }
         recording = others.filter(isForRecording)
         others.removeAll(where: isForRecording)
+        // The forms call it keep, as the commands do.
+        for index in others.indices where others[index].name == "cache-keep" { others[index].name = "keep" }
         guard let value else {
             if let stray = recording.first { throw .usage("\(stray.name) needs record", at: stray.location) }
             return
@@ -120,6 +123,22 @@ struct ChannelOptions {
         recording.append(output)
     }
 
+    /// Returns whether `keep` limits the cache. It may only where it cannot pass to the `record` when the cache is removed.
+    private mutating func readCacheKeep(beside record: JSON5Value?) throws(PipelineError) -> Bool {
+        func setting(_ names: String...) -> Setting? { others.first { names.contains($0.name) } }
+        if let own = setting("cache-keep") {
+            if setting("cache", "serve", "from", "heal") != nil { return false }
+            throw .usage("cache-keep needs cache", at: own.location)
+        }
+        guard let keep = setting("keep"), setting("cache", "serve") != nil else { return false }
+        if let record, record["keep"] == nil {
+            unclearLimit = .usage(
+                "keep can be for the cache or for the recording; write cache-keep for the cache, and keep beside it "
+                    + "only if recorded files are to be deleted", at: keep.location)
+        }
+        return true
+    }
+
     /// Throws for what the API may not set, and puts relative paths into the first folder.
     mutating func restrict(by rule: FolderRule) throws(PipelineError) {
         // Devices and filter graphs open files by names of their own.
@@ -141,6 +160,12 @@ struct ChannelOptions {
         if let storing, !others.contains(where: { $0.name == "cache" }) {
             throw .usage("through the API, \(storing.name) needs cache", at: storing.location)
         }
+    }
+
+    /// `error` about a limit, at the setting that has its value.
+    func locate(limit error: PipelineError) -> PipelineError {
+        let setting = all.first { error.message.hasPrefix("\($0.name) '\($0.text)'") }
+        return .usage(error.message, at: setting?.location ?? location)
     }
 
     /// `error` of a built-in pipeline, in the words of a service file and at the setting that it is about.

@@ -27,6 +27,8 @@ struct ChannelPlan: Sendable {
     private(set) var treeTokens: [[String]] = []
     /// The settings that take one value and were given several, of which the last counts.
     private(set) var repeatedNames: [String] = []
+    /// Why it must not run, and must delete nothing: a limit of retention can be misread.
+    private(set) var unclearLimit: PipelineError?
 
     /// The plan of a channel with `source`, `to`, `record` and the options of the commands, which `rule` restricts.
     init(
@@ -49,6 +51,7 @@ struct ChannelPlan: Sendable {
         } catch { throw options.locate(error) }
         (sources, destinations) = (options.sources.map(\.text), options.destinations.map(\.text))
         requiresHTTP = options.requiresHTTP
+        unclearLimit = options.unclearLimit ?? pipeline.unclearLimit.map(options.locate(limit:))
         repeatedNames = [options.others, options.recording].flatMap {
             ChannelPlan.repeatedNames(in: $0, except: ChannelForm.listNames)
         }
@@ -84,6 +87,7 @@ struct ChannelPlan: Sendable {
             }
             try HostedRun.check(pipeline)
         } catch { throw PipelineError(error.kind, error.message, at: error.location ?? text.location) }
+        unclearLimit = pipeline.unclearLimit.map { .usage($0.message, at: $0.location ?? text.location) }
         readStages()
     }
 

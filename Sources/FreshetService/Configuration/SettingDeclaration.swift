@@ -266,8 +266,10 @@ extension [SettingDeclaration] {
                 + "`on` and `off` say whether the source's FEC is used."),
         Element(
             "keep", .parts([.source, .tree, .announcement, .cache, .recording]),
-            "How long the channel keeps the stream on disk. That is its cache if it has `cache` or `serve`, "
-                + "and otherwise the recording's segments."),
+            "How long the recording's segments are kept, such as `7d`. Beside a cache it needs `cache-keep`."),
+        Element(
+            "cache-keep", .parts([.source, .tree, .announcement, .cache]),
+            "How much of the stream the cache keeps. The default is `30min`, or `30s` without `cache`."),
         Element(
             "rewind", .parts([.recording]),
             "How far back viewers can go, such as `2h`. They use the channel's `record` if that has segments "

@@ -170,15 +170,8 @@ def a_slate_is_recorded_for_three_minutes(live):
     assert set(sender.times[count + 4:count + 10]) <= set(sent_times(clip(live, spans(live)[3][0])[1]))
 
 
-def a_slip_is_named_by_check(live):
-    live.write({"channels": {"c": {"source": "udp://127.0.0.1:5004", "rewind": "1M"},
-                             "d": {"source": "udp://127.0.0.1:5010", "rewind": "30", "record": RECORD}}})
-    said = live.run(live.program, "check", "service.json5").stderr.decode()
-    assert "rewind 1M is read as minutes" in said and "rewind 30 has no unit" in said, said
-
-
 if __name__ == "__main__":
     sys.exit(main([
         a_clip_is_whole_or_looks_broken, the_api_deletes_before_a_time, the_clock_is_set_back, a_header_describes_all_video,
-        a_slate_is_recorded_for_three_minutes, a_slip_is_named_by_check,
+        a_slate_is_recorded_for_three_minutes,
     ]))

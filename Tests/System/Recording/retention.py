@@ -26,9 +26,8 @@ from clocks import Clocks, compile_clocks  # noqa: E402
 from live import Live  # type: ignore[import]  # noqa: E402
 
 HOUR, DAY = 3600, 86_400
-SOUND = {"1h": HOUR, "5h": 5 * HOUR, "1d": DAY, "7d": 7 * DAY}
-SLIPS = {"30": 30, "1M": 60, "6M": 360}
-LIMITS = SOUND | SLIPS
+LIMITS = {"30s": 30, "1min": 60, "6m": 360, "1h": HOUR, "5h": 5 * HOUR, "1d": DAY, "7d": 7 * DAY}
+UNCLEAR_LIMITS = ["30", "1M", "6M"]
 PORTS = {"keep": 5004, "rewind": 5006}
 STEP_COUNT = 12
 # A sequence mostly waits.
@@ -46,7 +45,6 @@ class File:
     # Its last write is between these.
     earliest: float
     latest: float
-    limit: str
     # For how long it must stay.
     promise: float
     run: int
@@ -71,7 +69,7 @@ class Sequence:
         # The run in which the clock was first set back.
         self.first_set_back = STEP_COUNT + 2
         server_lead = 0 if self.kind == "local" else self.draw_step()
-        self.limit = self.chance.choice([*SOUND, *LIMITS])
+        self.limit = self.chance.choice(list(LIMITS))
         self.is_present = True
         self.pattern = self.chance.choice(["%05d.ts", "%Y-%m-%d/%05d.ts"])
         self.files = {name: {} for name in PORTS}
@@ -156,7 +154,7 @@ class Sequence:
             for path in self.on_disk(name) - set(files):
                 # A short limit may have deleted it since it was listed.
                 with contextlib.suppress(FileNotFoundError):
-                    files[path] = File(start, self.now, self.limit, LIMITS[self.limit], self.run, os.open(path, os.O_PATH))
+                    files[path] = File(start, self.now, LIMITS[self.limit], self.run, os.open(path, os.O_PATH))
 
     def skip(self, seconds=None):
         seconds = seconds or round(LIMITS[self.limit] * self.chance.choice([0.3, 0.6, 0.9, 1.5]))
@@ -207,10 +205,19 @@ class Sequence:
         self.is_present = True
         self.steps[-1] += f" to {self.limit}"
         self.restart() if self.chance.random() < 0.3 else self.reload()
-        seconds = LIMITS[self.limit]
         for file in self.all_files():
-            file.promise = seconds if self.limit in [*SOUND, file.limit] else max(file.promise, seconds)
+            file.promise = LIMITS[self.limit]
         self.record()
+
+    def mistype_limit(self):
+        """The reload is refused, and the former limit goes on."""
+        if not self.is_present:
+            return
+        meant, self.limit = self.limit, self.chance.choice(UNCLEAR_LIMITS)
+        self.steps[-1] += f" as {self.limit}"
+        self.reload()
+        assert "not reloaded" in self.log().rpartition("reloaded service")[2]
+        self.limit = meant
 
     def remove(self):
         def running_count():
@@ -260,8 +267,8 @@ class Sequence:
                 if is_open or file.is_undated:
                     file.latest = self.now
                     continue
-                limit = LIMITS[self.limit] if self.is_present else max(SOUND.values())
-                applies = self.limit in [*SOUND, file.limit] if self.is_present else name == "rewind"
+                limit = LIMITS[self.limit] if self.is_present else max(LIMITS.values())
+                applies = self.is_present or name == "rewind"
                 if applies and self.now - file.latest > limit + self.stepped + TOLERANCE:
                     yield path
 
@@ -277,7 +284,7 @@ class Sequence:
 
     def play(self):
         steps = [self.record] * 2 + [self.skip] * 5 + [self.step_clock] * 2 + [self.change_limit] * 3 + [
-            self.step_server, self.empty, self.remove, self.restart]
+            self.mistype_limit, self.step_server, self.empty, self.remove, self.restart]
         for step in [self.record] + self.chance.choices(steps, k=STEP_COUNT):
             self.steps.append(step.__name__)
             step()

@@ -32,7 +32,7 @@ import Testing
         var limits = RetentionLimits()
         limits.age = .seconds(100)
         return RecordingRetention(
-            limits, segment: .seconds(1), folder: root + "/", earlier: earlier, clock: clock)
+            limits, folder: root + "/", earlier: earlier, clock: clock)
     }
 
     private var left: [String] {
@@ -48,7 +48,7 @@ import Testing
             try file("r/replaced.ts", age: 300), try file("r/2/b.ts", age: 50),
         ]
         var retention = RecordingRetention(
-            limits, segment: .seconds(1), folder: root + "/r/", earlier: listed, clock: clock())
+            limits, folder: root + "/r/", earlier: listed, clock: clock())
         try Data(count: 11).write(to: URL(fileURLWithPath: listed[1].path))
         retention.apply(clock: clock())
         #expect(retention.notices.dropLast() == ["\(listed[1].path) was changed, so it is not deleted"])
@@ -64,48 +64,12 @@ import Testing
         var limits = RetentionLimits()
         limits.byteCount = limit
         var retention = RecordingRetention(
-            limits, segment: .seconds(1), folder: root + "/", earlier: [try file("1.ts", age: 3)],
+            limits, folder: root + "/", earlier: [try file("1.ts", age: 3)],
             clock: clock())
         for name in ["2.ts", "3.ts"] { retention.add(try file(name, age: 0), clock: clock()) }
         retention.apply(clock: clock())
-        #expect(retention.notices.count == (expected.count == 1 ? 1 : 0))
+        #expect(retention.notices.count == (expected.count == 1 ? 1 : 0), "only several files are told")
         #expect(left == expected)
-    }
-
-    @Test(
-        arguments: [("30", 600), ("30", 10), ("1M", 600), ("6M", 10), ("5min", 600), ("9", 0)]
-            as [(String, Int64)])
-    func `a limit that looks like a slip spares earlier files, and applies to new ones`(
-        text: String, segment: Int64
-    )
-        throws
-    {
-        var limits = RetentionLimits()
-        if segment == 0 {
-            limits.byteCount = 9
-        } else {
-            limits.ageText = text
-            limits.age = Int64(text).map(Nanoseconds.seconds) ?? ParameterReader.duration(text) ?? .zero
-        }
-        let earlier = try ["1.ts", "2.ts"].map { try file($0, age: 200_000) }
-        var retention = RecordingRetention(
-            limits, segment: .seconds(max(1, segment)), folder: root + "/", earlier: earlier, clock: clock())
-        retention.add(try file("3.ts", age: 0), clock: clock())
-        retention.add(try file("4.ts", age: -1000), clock: clock(after: 1000))
-        retention.apply(clock: clock(after: 1000))
-        #expect(left == ["1.ts", "2.ts", "4.ts"])
-        #expect(retention.notices.count { $0.contains("does not delete the 2 files (20 bytes)") } == 1)
-    }
-
-    @Test func `a sound limit deletes the files that a doubtful one spares`() throws {
-        var limits = RetentionLimits()
-        limits.age = .seconds(30)
-        limits.byteCount = 7000
-        let earlier = try (100..<802).map { try file("\($0).ts", age: 200_000) }
-        var retention = RecordingRetention(
-            limits, segment: .seconds(600), folder: root + "/", earlier: earlier, clock: clock())
-        retention.apply(clock: clock())
-        #expect(left.count == 700 && left.first == "102.ts")
     }
 
     @Test(arguments: [-500_000, -60, 60, 500_000])

@@ -34,15 +34,6 @@ import Testing
         ),
         ("a: { source: 'rtp://0.0.0.0:5004', to: 'rtp://127.0.0.1:5004' }", "is its own source"),
         ("a: { source: 'rtmp://127.0.0.1/live/a', to: 'rtmp://localhost/live/a' }", "is its own source"),
-        (
-            "a: { \(group), record: '%05d.ts', segment: '10min', keep: '5min' }",
-            "keep is shorter than a segment"
-        ),
-        (
-            "a: { \(group), record: '%05d.ts', segment: '10s', keep: 30 }",
-            "keep 30 has no unit, and is read as seconds"
-        ),
-        ("a: { \(group), record: '%05d.ts', segment: '10s', 'keep-size': 700 }", "is read as bytes"),
         ("a: { \(group), interface: 'missing0' }", "this host has no interface 'missing0' now"),
     ])
     func `what cannot run gets one warning`(channels: String, expected: String) throws {

@@ -30,7 +30,8 @@ struct CacheOptions {
     /// Those of a stage that only stores.
     static let storeParameters = [
         StageParameter(
-            "keep", .seconds, default: "", "how much of the stream the cache keeps; default 30min"),
+            "keep", .seconds, default: "", "how much of the stream the cache keeps; default 30min"
+        ).declaring(.retentionLimit),
         StageParameter("cache-size", .text, default: "2G", "the most disk space that the cache takes"),
     ]
 

@@ -17,11 +17,11 @@ struct ChannelRewindStage: Stage, ~Copyable {
                 "multicast-receive url=rtp://239.77.1.1:5004 ! reorder ! depacketize ! channel-rewind rewind=2h"
         )
         .declaring(.localOutput)
+        .declaring(.retentionLimit, for: "rewind")
         .with(
             [.recordsForRewind, .countsBytes],
             rules: StageRules(
                 outputName: .fixed("rewind"),
-                warnings: { arguments, _ in RecordStage.rewindWarnings(of: arguments) },
                 check: check))
     }
 

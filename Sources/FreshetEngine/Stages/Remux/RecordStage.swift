@@ -31,7 +31,7 @@ public struct RecordStage: Stage, ~Copyable {
                     "write a list of the files: CSV if its name ends in .csv, else JSON lines"),
                 StageParameter(
                     "keep", .seconds, default: "0",
-                    "delete the index's files when they are this old; 0: never"),
+                    "delete the index's files when they are this old, such as 7d; 0: never"),
                 StageParameter(
                     "keep-size", .text, default: "",
                     "delete the index's oldest files when all have more than this size, such as 50GB"),
@@ -51,9 +51,10 @@ public struct RecordStage: Stage, ~Copyable {
         )
         .declaring(.localOutput)
         .declaring(.destination, for: "output")
+        .declaring(.retentionLimit, for: "keep", "keep-size", "rewind")
         .with(
             [.records, .countsBytes],
-            rules: StageRules(warnings: { arguments, _ in warnings(of: arguments) }, check: check))
+            rules: StageRules(check: check))
     }
 
     private let recorder: Recorder
@@ -88,24 +89,6 @@ public struct RecordStage: Stage, ~Copyable {
         try Recorder.check(options(arguments))
     }
 
-    /// What may be a slip in the limits of a stage with `arguments`.
-    static func warnings(of arguments: StageArguments) -> [String] {
-        let ofKeep = (try? options(arguments)).map { $0.retention.warnings(segment: $0.segment) } ?? []
-        return ofKeep + rewindWarnings(of: arguments)
-    }
-
-    /// The limits that the parameter `rewind` in `arguments` sets for a channel's own recording.
-    package static func rewindLimits(_ arguments: StageArguments) -> RetentionLimits {
-        let text = arguments.givenTexts.last { $0.name == "rewind" }?.text ?? ""
-        return RetentionLimits(rewind: arguments.duration("rewind") ?? .zero, text: text)
-    }
-
-    /// What may be a slip in those.
-    static func rewindWarnings(of arguments: StageArguments) -> [String] {
-        let limits = rewindLimits(arguments)
-        return limits.warnings(segment: RewindFolder.segment(for: limits.age))
-    }
-
     /// The retention of a channel's stage with `arguments`, for while it does not run; `nil` if it has none.
     package static func idleRetention(of arguments: StageArguments, rule: FileRule) -> IdleRetention? {
         guard var options = try? options(arguments) else { return nil }
@@ -132,8 +115,6 @@ public struct RecordStage: Stage, ~Copyable {
             options.retention.byteCount = try ByteSize.read(
                 arguments.text("keep-size"), name: "record: keep-size")
         }
-        options.retention.ageText = arguments.givenTexts.last { $0.name == "keep" }?.text ?? ""
-        options.retention.sizeText = arguments.text("keep-size")
         if options.retention.isSet, options.indexPath.isEmpty || options.segment == .zero {
             throw .usage("record: keep and keep-size need segment and index; only listed files are deleted")
         }
