@@ -25,8 +25,7 @@ struct Reporter {
         nextReport = start + .seconds(1)
         last = (start, 0)
         if let path = options.statsPath {
-            statistics = try StatisticsOutput(
-                path: path, noOverwrite: options.noOverwrite, isQuiet: options.isQuiet)
+            statistics = try StatisticsOutput(path: path, policy: options.policy)
         }
     }
 

@@ -14,15 +14,13 @@ struct StatisticsOutput {
     /// The path of a named pipe that has had no reader yet.
     private var unreadPipe: String?
     private var descriptor: Int32 = -1
-    private var isQuiet = false
 
     /// To an open descriptor.
     init(descriptor: Int32) { self.descriptor = descriptor }
 
-    /// To the file or named pipe at `path`, "-" for standard error. An existing file is replaced by the first object,
-    /// or refused with `noOverwrite`.
-    init(path: String, noOverwrite: Bool = false, isQuiet: Bool = false) throws(PipelineError) {
-        self.isQuiet = isQuiet
+    /// To the file or named pipe at `path`, "-" for standard error. Statistics of an earlier run are replaced by
+    /// the first object, unless `policy` refuses that.
+    init(path: String, policy: OutputReservation.Policy) throws(PipelineError) {
         var status = stat()
         let exists = stat(path, &status) == 0
         // A second descriptor for the log file would write over the messages.
@@ -31,7 +29,11 @@ struct StatisticsOutput {
             return
         }
         do throws(StageError) {
-            let reservation = try OutputReservation(path: path, policy: .init(noOverwrite: noOverwrite))
+            let reservation = try OutputReservation.forText(
+                path: path, policy: policy, kind: "a file of statistics"
+            ) {
+                $0.hasPrefix("{\"seconds\":")
+            }
             self.reservation = reservation
             if !exists || status.st_mode & S_IFMT == S_IFREG {
                 file = try TextOutput(reservation)
@@ -50,11 +52,7 @@ struct StatisticsOutput {
         let line = object + "\n"
         openPipe()
         if descriptor >= 0 { return Terminal.offer(line, to: descriptor) }
-        do throws(StageError) {
-            if let notice = try file?.write(SafeText.lines(line)), !isQuiet {
-                Terminal.error("freshet: statistics: \(notice)")
-            }
-        } catch {
+        do throws(StageError) { try file?.write(SafeText.lines(line)) } catch {
             file = nil
             Terminal.error("freshet: statistics end here: \(error.message)")
         }

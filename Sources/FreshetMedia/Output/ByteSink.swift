@@ -13,7 +13,7 @@ public final class ByteSink {
     package init(_ reservation: OutputReservation) throws(StageError) {
         file = try FileOutput(reservation)
         gathers = true
-        file.report = { [unowned self] in notice = $0 }
+        notice = reservation.notice
     }
 
     /// Writes to standard output; each hand-over at once, as one piece.

@@ -11,8 +11,6 @@ final class FileOutput: MuxedBytes {
     let path: String
     /// Why a write failed, once one did. What was written before stays good.
     private(set) var failure: StageError?
-    /// Called with a line for the user when the file's former content is replaced.
-    var report: ((String) -> Void)?
     /// Called whenever the system has taken bytes.
     var onWrite: (() -> Void)?
     private let reservation: OutputReservation
@@ -186,8 +184,11 @@ final class FileOutput: MuxedBytes {
         guard let status = stat.of(descriptor: descriptor) else { throw .cannotWrite(path) }
         try OutputReservation.refuseInput(status, path: path)
         if isSeekable, status.st_size > 0 {
+            guard reservation.policy == .replace else {
+                throw .failure(
+                    "another program has written \(path) meanwhile, so it is kept; write to another file")
+            }
             try truncate(to: 0)
-            report?("replacing the existing file \(path)")
         }
         isUntouched = false
     }

@@ -20,6 +20,9 @@ struct IndexFormat {
     /// What stands before the first row.
     var header: String { isTable ? "file,start,duration,bytes\n" : "" }
 
+    /// What every index of this format begins with.
+    var signature: String { isTable ? "file,start,duration,bytes" : "{\"file\":\"" }
+
     /// The line that lists `file`.
     func line(of file: RecordedFile, startMicroseconds: Int64) -> String {
         let start = IndexFormat.seconds(startMicroseconds)

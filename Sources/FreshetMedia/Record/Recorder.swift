@@ -27,13 +27,18 @@ public final class Recorder {
         public var streams = ""
         /// Where to list the files as they are completed; "" for nowhere.
         public var indexPath = ""
-        /// Fail instead of replacing an existing file.
-        public var noOverwrite = false
+        /// Fail if the file exists. By default it is kept, and the recording gets the next free name.
+        public var noOverwrite: Bool {
+            get { policy == .refuse }
+            set { policy = newValue ? .refuse : .keep }
+        }
+        /// What happens to a file that was named exactly, and exists.
+        package var policy = OutputReservation.Policy.keep
         /// Which tracks are re-encoded.
         package var transcoding = TranscodeOptions.auto
         /// Which of the listed files are kept.
         package var retention = RetentionLimits()
-        /// Never replace a file: a name that is taken gets `-2`, `-3` and so on, and the index is appended to.
+        /// It is a channel's, which starts again by itself: no name is exact, and no ``policy`` replaces a file.
         package var keepsExisting = false
         /// Which files may be written and deleted.
         package var fileRule = FileRule.unrestricted
@@ -264,15 +269,6 @@ public final class Recorder {
         for notice in notices { context.report(.notice(notice)) }
         if isWorkComplete { isComplete = true }
         if isComplete { context.requestStop() }
-    }
-
-    /// The size of the file that it would replace; 0 if there is none.
-    package static func replacedByteCount(by options: Options) -> Int64 {
-        guard options.pattern.isExact, !options.keepsExisting, !options.noOverwrite,
-            case let path = options.pattern.path(number: 1, seconds: 0), !WriterLock.isHeld(path: path),
-            let status = stat.of(path), status.fileType == S_IFREG
-        else { return 0 }
-        return Int64(status.st_size)
     }
 
     /// True when `bytes` begin with an RTP header, and MPEG-TS follows.

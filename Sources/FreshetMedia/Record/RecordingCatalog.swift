@@ -18,19 +18,24 @@ final class RecordingCatalog {
     private var awaitedIndex: String?
     private var clockOffset = RecordingClock.read().offset
 
-    /// Reserves the index, and changes nothing on disk. The index of a recording that `isExact` is replaced like that.
-    /// `report` gets the lines for the user.
+    /// Reserves the index, and changes nothing on disk. It is appended to, unless the recording `isExact` and its policy
+    /// replaces or refuses a file. `report` gets the lines for the user.
     init(_ options: Recorder.Options, isExact: Bool, report: @escaping (String) -> Void) throws(StageError) {
         self.options = options
         self.report = report
         earlier = EarlierFiles(options)
-        reservation =
-            options.indexPath.isEmpty
-            ? nil
-            : try OutputReservation(
-                path: options.indexPath, policy: isExact ? .init(noOverwrite: options.noOverwrite) : .append,
-                createsFolders: !isExact, rule: options.fileRule)
-        if reservation?.policy == .append { try RecordingIndex.checkAppendable(path: options.indexPath) }
+        if options.indexPath.isEmpty {
+            reservation = nil
+            return
+        }
+        let isOwn = RecordingIndex.isIndex(options.indexPath)
+        let appends =
+            options.policy == .keep || options.keepsExisting
+            || !isExact && (isOwn || options.policy == .refuse)
+        reservation = try OutputReservation(
+            path: options.indexPath, policy: appends ? .append : options.policy, createsFolders: !isExact,
+            rule: options.fileRule)
+        if appends { try RecordingIndex.checkAppendable(path: options.indexPath) }
     }
 
     /// The last file that the index listed when it was opened, as the recording would call it now.

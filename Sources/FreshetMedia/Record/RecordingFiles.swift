@@ -3,7 +3,7 @@ import Glibc
 
 /// Names and opens a recording's files one after another. For one thread at a time.
 ///
-/// Only a name that the user gave exactly can replace a file. Every other name is created exclusively: numbers go on
+/// Only a name that the user gave exactly can replace a file, with `overwrite`. Every other name is created exclusively: numbers go on
 /// after the highest one that exists, and a name without a number gets `-2`, `-3` and so on before its extension.
 final class RecordingFiles {
     /// True when the first file has the name that the user gave.
@@ -37,14 +37,13 @@ final class RecordingFiles {
         pattern = options.pattern
         let path = pattern.path(number: 1, seconds: time(nil))
         isExact = pattern.isExact && !options.keepsExisting
-        canSeekInFirst = !isExact || stat.of(path)?.fileType ?? S_IFREG == S_IFREG
         if isExact {
-            exact = try OutputReservation(
-                path: path, policy: .init(noOverwrite: options.noOverwrite), rule: rule)
+            exact = try OutputReservation.forMedia(path: path, policy: options.policy, rule: rule)
         } else {
             try rule.check(Folder.containing(path), for: .folder, name: errorName)
             try Folder.checkWritable(Folder.containing(path), for: errorName ?? path, mayBeMissing: true)
         }
+        canSeekInFirst = !isExact || stat.of(path)?.fileType ?? S_IFREG == S_IFREG && exact?.policy != .append
     }
 
     deinit { first?.removeIfUnused() }
@@ -53,7 +52,7 @@ final class RecordingFiles {
     func open(includingPipes: Bool) throws(StageError) {
         guard let exact, first == nil, includingPipes || !NamedPipe.isThere(exact.path) else { return }
         first = try FileOutput(exact)
-        first?.report = report
+        exact.notice.map(report)
         first?.onWrite = onWrite
     }
 
@@ -73,7 +72,7 @@ final class RecordingFiles {
     func next(at seconds: Int) throws(StageError) -> FileOutput {
         try open(includingPipes: true)
         if let file = first.take() {
-            (exact, number, lastPath) = (nil, 1, file.path)
+            (exact, number, lastPath) = (nil, 1, pattern.path(number: 1, seconds: seconds))
             return file
         }
         while true {

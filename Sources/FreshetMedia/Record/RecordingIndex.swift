@@ -25,7 +25,6 @@ final class RecordingIndex {
         self.reservation = reservation
         self.report = report
         file = try FileOutput(reservation)
-        file.report = report
         format = IndexFormat(path: reservation.path)
         lead = format.header
         guard isOwn(reservation, in: folder) else {
@@ -84,31 +83,41 @@ final class RecordingIndex {
 
     // MARK: Appending
 
-    /// Fails when the file at `path` is not text: a row at its end would damage it.
+    /// Fails when the file at `path` is no index: a row at its end would damage it.
     static func checkAppendable(path: String) throws(StageError) {
-        // A power failure can leave zeros at the end of a file.
-        let text = FileTail.read(path, byteCount: tailByteCount).bytes.reversed().drop { $0 == 0 }
-        if text.contains(where: { $0 == 0 }) {
+        guard isIndex(path) else {
             throw .failure("\(path) exists and is not a segment index; write the index to another file")
         }
     }
 
-    /// False when a channel must not append to the file. Its own index has no whole row yet, or ends with a file of
-    /// the recording. An index with the channel's default name, or one that it has just written, may end with another.
-    private func isOwn(_ reservation: OutputReservation, in folder: RecordingFolder) -> Bool {
-        guard let channel = reservation.rule.channel, !FileTail.isEmpty(file.path) else { return true }
-        let (bytes, offset) = FileTail.read(file.path, byteCount: RecordingIndex.tailByteCount)
-        let text = bytes.trimmingPrefix([0xEF, 0xBB, 0xBF]).prefix { $0 != 0 }
+    /// True when the file at `path` ends with rows, or has nothing but the beginning of an index.
+    static func isIndex(_ path: String) -> Bool {
+        if FileTail.isEmpty(path) { return true }
+        let format = IndexFormat(path: path)
+        let (bytes, offset) = FileTail.read(path, byteCount: tailByteCount)
+        // A power failure can leave zeros at the end of a file.
+        let text = bytes[..<(bytes.lastIndex { $0 != 0 }.map { $0 + 1 } ?? 0)].trimmingPrefix([
+            0xEF, 0xBB, 0xBF,
+        ])
+        if bytes.isEmpty || text.contains(0) { return false }
         let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        if let last = lines.reversed().lazy.compactMap(format.row).first {
-            return folder.isOwnName(folder.locate(last.file.path) ?? folder.respell(last.file.path))
-                || file.path.split(separator: "/").last == "\(channel)-index.csv"
-                || reservation.rule.hasWrittenIndex(reservation.resolvedPath)
-        }
-        let start = Array((format.isTable ? format.header : "{\"file\":\"").utf8)
+        if lines.reversed().contains(where: { format.row($0) != nil }) { return true }
+        let start = Array(format.signature.utf8)
         let isCutOff = lines.count <= (format.isTable ? 2 : 1) && text.last != UInt8(ascii: "}")
-        return !bytes.isEmpty && offset == 0 && isCutOff
-            && (text.starts(with: start) || start.starts(with: text))
+        return offset == 0 && isCutOff && (text.starts(with: start) || start.starts(with: text))
+    }
+
+    /// False when a channel must not append to the index. Its own has no whole row yet, or ends with a file of the
+    /// recording. An index with the channel's default name, or one that it has just written, may end with another.
+    private func isOwn(_ reservation: OutputReservation, in folder: RecordingFolder) -> Bool {
+        guard let channel = reservation.rule.channel else { return true }
+        let text = FileTail.read(file.path, byteCount: RecordingIndex.tailByteCount).bytes.prefix { $0 != 0 }
+        guard
+            let last = text.split(separator: UInt8(ascii: "\n")).reversed().lazy.compactMap(format.row).first
+        else { return true }
+        return folder.isOwnName(folder.locate(last.file.path) ?? folder.respell(last.file.path))
+            || file.path.split(separator: "/").last == "\(channel)-index.csv"
+            || reservation.rule.hasWrittenIndex(reservation.resolvedPath)
     }
 
     /// Reads where the index ends, and removes a last row that was cut off.
@@ -118,12 +127,6 @@ final class RecordingIndex {
         var lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         let unended = lines.removeLast()
         let earlier = lines.reversed().lazy.compactMap(format.row).first
-        let start = Array((format.isTable ? format.header : "{\"file\":").utf8)
-        let first = bytes.trimmingPrefix([0xEF, 0xBB, 0xBF]).prefix(start.count - 1).prefix { $0 != 0 }
-        guard earlier != nil || start.starts(with: first) else {
-            lead = (unended.isEmpty ? "" : "\n") + lead
-            return report("\(file.path) does not look like a segment index; appending to it")
-        }
         let written = unended.prefix { $0 != 0 }
         let whole = format.row(written).flatMap { isSizeCutOff($0.file, in: folder) ? nil : $0 }
         if let last = whole ?? earlier { (lastEarlierFile, earlierMicroseconds) = (last.file.path, last.end) }

@@ -53,7 +53,7 @@ struct RecordingCursor {
     /// The bytes of the last `step`; `nil` if they are damaged, and the cursor goes on at a keyframe.
     mutating func read(_ step: Step) -> [UInt8]? {
         let entry = step.entry
-        let bytes = Sidecar.bytes(of: segment?.path ?? "", at: entry.offset, count: entry.byteCount)
+        let bytes = FileTail.bytes(of: segment?.path ?? "", at: entry.offset, count: entry.byteCount)
         let starts = stride(from: 0, to: bytes.count, by: TSPacket.byteCount)
         // The source itself may have sent a few such packets.
         let isDamaged =

@@ -15,8 +15,15 @@ struct Sidecar {
     /// The path of the sidecar of `segment`.
     static func path(of segment: String) -> String { segment + ".keyframes" }
 
-    /// Deletes the sidecar of `segment`, if there is one.
-    static func remove(of segment: String) { unlink(path(of: segment)) }
+    /// Deletes the sidecar of `segment`, if there is one. Another file of that name stays.
+    static func remove(of segment: String) { if isSidecar(path(of: segment)) { unlink(path(of: segment)) } }
+
+    /// True for a sidecar, also one that a crash has left empty or filled with zeros.
+    static func isSidecar(_ path: String) -> Bool {
+        guard path.hasSuffix(Sidecar.path(of: "")) else { return false }
+        return format.utf8.starts(
+            with: FileTail.head(of: path).utf8.prefix(format.utf8.count).prefix { $0 != 0 })
+    }
 
     /// Writes a new file beside `segment`, which more entries may follow.
     func write(beside segment: String, rule: FileRule) throws(StageError) -> FileOutput {
@@ -52,7 +59,9 @@ struct Sidecar {
         var builder = SidecarBuilder(continues: true)
         let size = TSPacket.byteCount
         var offset: Int64 = 0
-        while case let block = bytes(of: segment, at: offset, count: readByteCount), block.count >= size {
+        while case let block = FileTail.bytes(of: segment, at: offset, count: readByteCount),
+            block.count >= size
+        {
             block.withUnsafeBytes { block in
                 for position in stride(from: 0, through: block.count - size, by: size) {
                     let packet = UnsafeRawBufferPointer(rebasing: block[position..<position + size])
@@ -77,15 +86,5 @@ struct Sidecar {
             if mark?.isOpen == true { sidecar.entries[index].flags.insert(.open) }
         }
         return sidecar
-    }
-
-    /// Up to `count` bytes of `segment` from `offset` on; none if it cannot be read.
-    static func bytes(of segment: String, at offset: Int64, count: Int64) -> [UInt8] {
-        let descriptor = NamedPipe.openAtOnce(segment, O_RDONLY)
-        guard descriptor >= 0 else { return [] }
-        defer { close(descriptor) }
-        return [UInt8](unsafeUninitializedCapacity: Int(count)) { buffer, readCount in
-            readCount = max(0, pread(descriptor, buffer.baseAddress, Int(count), off_t(offset)))
-        }
     }
 }

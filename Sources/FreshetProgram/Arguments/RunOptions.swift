@@ -1,5 +1,6 @@
 import FreshetCore
 import FreshetEngine
+import FreshetMedia
 
 /// The options of every command that runs a pipeline.
 struct RunOptions {
@@ -10,7 +11,7 @@ struct RunOptions {
                 "stats", .text, value: "FILE",
                 "write statistics as JSON: one object each second, and totals at the end ('-': standard error)"
             ).with(\.allowsEmpty, false),
-            noOverwrite,
+            overwrite, noOverwrite,
             Option("quiet", .flag, "print only errors"),
             Option("verbose", .flag, "print every event, and every stage's counters at the end"),
             Option(
@@ -27,9 +28,21 @@ struct RunOptions {
         ].grouped("General")
     }
 
+    /// `--overwrite`.
+    static var overwrite: Option {
+        Option(
+            "overwrite", .flag, "replace a file that exists (default: keep it; a recording goes on in NAME-2)"
+        )
+    }
+
     /// `--no-overwrite`.
-    static var noOverwrite: Option {
-        Option("no-overwrite", .flag, "fail instead of replacing an existing file")
+    static var noOverwrite: Option { Option("no-overwrite", .flag, "fail if a file exists") }
+
+    /// What these two say, of which `flag` tells whether one is given.
+    static func policy(by flag: (String) -> Bool) throws(PipelineError) -> OutputReservation.Policy {
+        do { return try .init(overwrite: flag("overwrite"), noOverwrite: flag("no-overwrite")) } catch {
+            throw .usage("give --overwrite or --no-overwrite, not both")
+        }
     }
 
     /// Where statistics go, one JSON object a second; "-" for standard error.
@@ -38,8 +51,10 @@ struct RunOptions {
     var showsStatus: Bool { Terminal.hasPerson || isVerbose }
     /// How the engine runs.
     var engine = EngineOptions()
-    /// No existing file is replaced.
-    var noOverwrite = false
+    /// What happens to a file that exists.
+    var policy = OutputReservation.Policy.keep
+    /// The flags that every stage gets, if it has them.
+    var stageFlags: [String] { policy == .keep ? [] : [policy == .replace ? "overwrite" : "no-overwrite"] }
     /// No progress line and no notices, only errors.
     var isQuiet = false
     /// Every event, and every stage's counters at the end.
@@ -56,7 +71,7 @@ struct RunOptions {
         statsPath = text("stats")
         engine.threads = text("threads").flatMap(ThreadingMode.init) ?? engine.threads
         if text("seed") != nil { engine.seed = try arguments.seed() }
-        noOverwrite = flag("no-overwrite")
+        policy = try RunOptions.policy(by: flag)
         isQuiet = flag("quiet")
         isVerbose = flag("verbose")
         showsPipeline = flag("show-pipeline")

@@ -47,7 +47,7 @@ enum CheckCommand {
         let description = command.description
         let options = try RunOptions(arguments, beside: Set(description.parameters.map(\.name)))
         func check(_ given: [(name: String, text: String)]) throws(PipelineError) -> Pipeline {
-            try Pipeline(description, given: given, settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
+            try Pipeline(description, given: given, settingFlags: options.stageFlags)
         }
         // What is missing gets its example, or its own name, so that a file can be checked without values.
         func example(_ name: String) -> (name: String, text: String) {

@@ -49,7 +49,7 @@ struct EmulateCommand {
                         "stats", .text, value: "FILE",
                         "write statistics as JSON at the end and on SIGUSR1 ('-': standard error; default: standard output)"
                     ).with(\.allowsEmpty, false),
-                    RunOptions.noOverwrite,
+                    RunOptions.overwrite, RunOptions.noOverwrite,
                 ].grouped("General"),
             sections: [
                 HelpSection(
@@ -109,6 +109,6 @@ struct EmulateCommand {
 
     private func statistics() throws(PipelineError) -> StatisticsOutput {
         guard let path = options.text("stats") else { return StatisticsOutput(descriptor: STDOUT_FILENO) }
-        return try StatisticsOutput(path: path, noOverwrite: options.flag("no-overwrite"))
+        return try StatisticsOutput(path: path, policy: try RunOptions.policy(by: options.flag))
     }
 }

@@ -72,11 +72,8 @@ struct PipelineCommand {
         var syntax = parameterSyntax
         let names = parameterNames
         syntax.options += RunOptions.all.filter { !names.contains($0.name) }
-        if asksBeforeOverwriting { syntax.options += [OverwriteQuestion.option].grouped("Recording") }
         return syntax
     }
-
-    private var asksBeforeOverwriting: Bool { isBuiltIn && description.name == "record" }
 
     /// The values of the pipeline's own parameters.
     func given(in arguments: Arguments) -> [(name: String, text: String)] {
@@ -99,9 +96,6 @@ struct PipelineCommand {
             return showHelp(arguments.syntax, length: length, invocation: invocation ?? description.name)
         }
         let options = try RunOptions(arguments, beside: parameterNames)
-        if asksBeforeOverwriting, options.noOverwrite, arguments.flag("overwrite") {
-            throw .usage("give --overwrite or --no-overwrite, not both")
-        }
         // The file does not show where a filter comes to stand.
         if options.showsPipeline, isBuiltIn, arguments.text("filter") != nil {
             let pipeline = try Pipeline(description, given: given(in: arguments))
@@ -128,7 +122,7 @@ struct PipelineCommand {
             return CommandLineTool.Status.done
         }
         func resolve() throws(PipelineError) -> Pipeline {
-            try Pipeline(description, given: given, settingFlags: options.noOverwrite ? ["no-overwrite"] : [])
+            try Pipeline(description, given: given, settingFlags: options.stageFlags)
         }
         let pipeline = options.isDryRun ? try AssumedAddress.check(resolve) : try resolve()
         if isBuiltIn, let loop = SourceLoop.all(in: pipeline).first(where: \.isDatagram) {
@@ -139,7 +133,6 @@ struct PipelineCommand {
             try DryRun.show(pipeline, isQuiet: options.isQuiet)
             return CommandLineTool.Status.done
         }
-        if asksBeforeOverwriting, !arguments.flag("overwrite") { try OverwriteQuestion.ask(about: pipeline) }
         if !isBuiltIn { try DryRun.refuseMaskedSecret(in: pipeline) }
         return try PipelineRun(pipeline, options: options).run()
     }

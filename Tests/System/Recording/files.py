@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""Checks where `freshet record` begins its files, how it syncs them, and when it asks. usage: files.py PROGRAM [CASE...]"""
+"""Checks where `freshet record` begins its files and how it syncs them. usage: files.py PROGRAM [CASE...]"""
 
 import json
 import os
 import pathlib
-import subprocess
 import sys
 
 sys.dont_write_bytecode = True
@@ -76,34 +75,6 @@ def aligned_segments_begin_by_the_local_clock(live):
     assert refused.returncode == 2 and b"--segment" in refused.stderr
 
 
-def a_terminal_is_asked(live):
-    make(live, "in.ts", 1)
-    target = live.folder / "show.ts"
-
-    def record(answer, *options, content=b"precious"):
-        """The exit status, whether it has asked, and whether the content is kept."""
-        target.write_bytes(content)
-        terminal, other = os.openpty()
-        os.write(terminal, answer or b"")
-        status = subprocess.run(
-            [live.program, "record", "in.ts", "show.ts", *options], cwd=live.folder, stderr=other, start_new_session=True,
-            stdin=subprocess.DEVNULL if answer is None else other, timeout=DEADLINE_SECONDS).returncode
-        os.write(other, b"end")
-        said = b""
-        while not said.endswith(b"end"):
-            said += os.read(terminal, 1 << 16)
-        return status, b"show.ts exists and has 8 bytes. Replace it?" in said, target.read_bytes() == content
-
-    for answer in [b"\n", b"no\n", b"\x04"]:
-        assert record(answer) == (1, True, True)
-    for answer in [b"y\n", b"Yes \n"]:
-        assert record(answer) == (0, True, False)
-    assert record(b"", "--overwrite") == record(None) == record(b"", content=b"") == (0, False, False)
-    assert record(b"", "--no-overwrite") == (1, False, True)
-    assert record(b"", "--overwrite", "--no-overwrite") == (2, False, True)
-    assert record(b"", "--dry-run") == (0, False, True)
-
-
 def a_bucket_gets_only_finished_files(live):
     """The mount of bindfs claims to be one of s3fs, or is known to sync like a disk."""
     make(live, "in.ts", 8)
@@ -124,5 +95,5 @@ def a_bucket_gets_only_finished_files(live):
 if __name__ == "__main__":
     sys.exit(main([
         picture_and_sound_change_together, a_size_limit_starts_a_new_file, aligned_segments_begin_by_the_local_clock,
-        a_terminal_is_asked, a_bucket_gets_only_finished_files,
+        a_bucket_gets_only_finished_files,
     ]))

@@ -52,11 +52,15 @@ struct FileSafetyTests {
             ("record in.ts old.ts --stats soft.ts", "being read"),
             ("send in.ts --to rtp://127.0.0.1:9 --sdp in.ts --stats old.ts", "being read"),
             ("record in.ts old.ts --no-overwrite", "exists"),
+            ("record in.ts new.ts --stats old.ts", "not a file of statistics"),
+            ("record in.ts new.ts --index list.m3u8", "not a segment index"),
+            ("record in.ts new-%d.ts --segment 2s --index old.ts", "not a segment index"),
+            ("send in.ts --to rtp://127.0.0.1:9 --sdp old.ts", "not an SDP file of Freshet"),
             ("record in.ts new.ts --stats old.ts --no-overwrite", "exists"),
             ("record utf16.m3u in.ts", "being read"), ("record latin1.m3u in.ts", "being read"),
             ("run copy.json5", "being read"), ("record in.ts old.ts --index ./old.ts", "two outputs"),
             ("record in.ts new.ts --stats dangling.ts", "two outputs"),
-            ("send in.ts --to rtp://127.0.0.1:9 --sdp old.ts --stats old.ts", "two outputs"),
+            ("send in.ts --to rtp://127.0.0.1:9 --sdp new.ts --stats new.ts", "two outputs"),
             ("run 'demux input=in.ts ! tee [ record output=old.ts ] [ file path=old.ts ]'", "two outputs"),
             ("run 'demux input=in.ts ! tee [ record output=old.ts ] [ file path=in.ts ]'", "being read"),
             ("run 'demux input=in.ts ! record output=old.ts no-overwrite=true'", "exists"),
@@ -74,15 +78,44 @@ struct FileSafetyTests {
     }
 
     @Test(
-        "A file that was named exactly is replaced, with a line that says so",
+        "Media goes to the next free name, with a line that says so",
+        arguments: [
+            "record in.ts old.ts", "watch in.ts --out old.ts", "run 'demux input=in.ts ! file path=old.ts'",
+        ])
+    func kept(words: String) async throws {
+        for name in ["old-2.ts", "old-3.ts"] {
+            let before = try contents()
+            let ended = try await freshet(words)
+            #expect(
+                ended.status == 0 && ended.errors.contains("old.ts exists and is kept, so \(name)"),
+                "\(ended)")
+            #expect(try contents() == before.merging([name: scratch.bytes("in.ts")]) { old, _ in old })
+        }
+    }
+
+    @Test("A side file replaces one of its own kind, and an index goes on")
+    func sideFiles() async throws {
+        for _ in 1...2 {
+            let recorded = try await freshet("record in.ts new.ts --stats stats.json --index index.csv")
+            let sent = try await freshet("send in.ts --pace off --to rtp://127.0.0.1:9 --sdp show.sdp")
+            #expect(recorded.status == 0 && sent.status == 0, "\(recorded) \(sent)")
+        }
+        #expect(scratch.text("stats.json").ranges(of: "\"final\":true").count == 1)
+        #expect(scratch.text("show.sdp").ranges(of: "v=0").count == 1)
+        let listed = scratch.text("index.csv").split(separator: "\n").map { $0.prefix { $0 != "," } }
+        #expect(listed == ["file", "new.ts", "new-2.ts"])
+    }
+
+    @Test(
+        "--overwrite replaces a file that was named exactly",
         arguments: [
             "record in.ts old.ts", "record in.ts old.ts --format mkv", "record in.ts new.ts --stats old.ts",
-            "run 'demux input=in.ts ! file path=old.ts'",
+            "record in.ts new.ts --index old.ts", "run 'demux input=in.ts ! file path=old.ts'",
             "run 'demux input=in.ts ! packetize ! udp-send to=rtp://127.0.0.1:9 sdp=old.ts'",
         ])
     func replaced(words: String) async throws {
-        let ended = try await freshet(words)
-        #expect(ended.status == 0 && ended.errors.contains("replacing the existing file old.ts"), "\(ended)")
+        let ended = try await freshet(words + " --overwrite")
+        #expect(ended.status == 0 && scratch.bytes("old-2.ts").isEmpty, "\(ended)")
         #expect(
             !scratch.bytes("old.ts").isEmpty
                 && scratch.bytes("old.ts").range(of: Data("earlier recording".utf8)) == nil)

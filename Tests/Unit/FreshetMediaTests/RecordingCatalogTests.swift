@@ -169,15 +169,6 @@ import Testing
         #expect(left() == ["002.ts"])
     }
 
-    @Test func `a doubtful limit deletes what an earlier run recorded under it, with extended attributes`()
-        throws
-    {
-        try recordOld(options(keep: 0))
-        try recordOld(options(keep: 1))
-        _ = try RecordingBench(options(keep: 1))
-        #expect(left() == ["001.ts", "002.ts"])
-    }
-
     @Test func `the open segment that release 0.4 has noted is listed, with extended attributes`() throws {
         try recordOld(options(keep: 0), count: 1)
         let path = try clips.write("r/002.ts", [0x47] + repeatElement(1, count: 200))

@@ -23,12 +23,12 @@ import Testing
     @discardableResult
     private func record(
         _ name: String, count: Int = 1, isSegmented: Bool = true, index: String? = nil,
-        noOverwrite: Bool = false, content: String = "new"
+        policy: OutputReservation.Policy = .keep, content: String = "new"
     ) throws -> (names: [String], notices: [String]) {
         var options = Recorder.Options(path: clips.path(name))
         options.segment = isSegmented ? .seconds(2) : .zero
         options.indexPath = index.map(clips.path) ?? ""
-        options.noOverwrite = noOverwrite
+        options.policy = policy
         let bench = try RecordingBench(options)
         let names = try (0..<count).map { _ in
             String(try bench.add(content, at: day).dropFirst(clips.folder.count + 1))
@@ -47,7 +47,7 @@ import Testing
     func `a generated name never replaces a file`(name: String, earlier: [String], expected: [String]) throws
     {
         for name in earlier { try put("old", at: name) }
-        let recorded = try record(name, count: 2, noOverwrite: true)
+        let recorded = try record(name, count: 2, policy: .refuse)
         #expect(recorded.names == expected && recorded.notices.isEmpty)
         #expect(earlier.allSatisfy { text($0) == "old" })
     }
@@ -58,21 +58,28 @@ import Testing
         #expect(text("target") == nil)
     }
 
-    @Test func `an exact name is replaced with a notice, and the names after it are not`() throws {
+    @Test func `an exact name is replaced on request, and the names after it are not`() throws {
         for name in ["a.ts", "a-2.ts", "i.csv"] { try put("older", at: name) }
-        let recorded = try record("a.ts", count: 2, isSegmented: false, index: "i.csv")
+        let recorded = try record("a.ts", count: 2, isSegmented: false, index: "i.csv", policy: .replace)
         #expect(recorded.names == ["a.ts", "a-3.ts"])
         #expect(
-            recorded.notices == ["i.csv", "a.ts"].map { "replacing the existing file \(clips.path($0))" })
-        #expect(
             text("a.ts") == "new" && text("a-2.ts") == "older" && text("i.csv")?.hasPrefix("file,") == true)
+    }
+
+    @Test func `an exact name with content is kept, and an empty file is used`() throws {
+        for name in ["a.ts", "a-3.ts"] { try put("older", at: name) }
+        let recorded = try record("a.ts", count: 2, isSegmented: false)
+        #expect(recorded.names == ["a-2.ts", "a-4.ts"] && recorded.notices.count == 1)
+        #expect(text("a.ts") == "older" && text("a-3.ts") == "older")
+        try put("", at: "b.ts")
+        #expect(try record("b.ts", isSegmented: false) == (["b.ts"], []))
     }
 
     @Test(arguments: ["a.ts", "i.csv"])
     func `no-overwrite refuses and leaves everything as it was`(existing: String) throws {
         try put("old", at: existing)
         #expect(throws: StageError.self) {
-            try record("a.ts", isSegmented: false, index: "i.csv", noOverwrite: true)
+            try record("a.ts", isSegmented: false, index: "i.csv", policy: .refuse)
         }
         #expect(try FileManager.default.contentsOfDirectory(atPath: clips.folder) == [existing])
         #expect(text(existing) == "old")
@@ -135,7 +142,7 @@ import Testing
         #expect(throws: StageError.self) { try record("a.ts", index: "media.ts") }
         #expect(text("media.ts") == "G\0\u{11}media")
         try put("notes", at: "notes.txt")
-        #expect(try record("a.ts", index: "notes.txt").notices.count == 1)
-        #expect(text("notes.txt")?.hasPrefix("notes\n{") == true)
+        #expect(throws: StageError.self) { try record("a.ts", index: "notes.txt") }
+        #expect(text("notes.txt") == "notes")
     }
 }

@@ -16,7 +16,7 @@ import Testing
         ("\(record), keep: '6M'", "keep '6M' can be minutes or months"),
         ("\(record), keep: '1 M'", "can be minutes or months"),
         ("\(record), 'keep-size': 700", "keep-size '700' needs a unit; write 700GB"),
-        ("rewind: 3600", "rewind '3600' needs a unit"), ("\(record), rewind: '1M'", "rewind '1M'"),
+        ("rewind: '3600'", "rewind '3600' needs a unit"), ("\(record), rewind: '1M'", "rewind '1M'"),
         ("cache: 'c', keep: 30", "'30' needs a unit"), ("cache: 'c', 'cache-keep': 30", "'30' needs a unit"),
         ("\(record), cache: 'c', keep: '3s'", "write cache-keep"),
     ])

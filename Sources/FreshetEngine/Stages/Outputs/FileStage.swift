@@ -10,10 +10,8 @@ public struct FileStage: Stage, ~Copyable {
             gives: .none,
             parameters: [
                 StageParameter("path", .text, default: nil, "the file"),
-                StageParameter("append", .flag, default: "false", "add to the file instead of replacing it"),
-                StageParameter(
-                    "no-overwrite", .flag, default: "false", "fail instead of replacing an existing file"),
-            ],
+                StageParameter("append", .flag, default: "false", "add to a file that exists"),
+            ] + OutputReservation.Policy.parameters,
             mayBlock: true, batchInterval: .milliseconds(50),
             example: "demux input=clip.ts ! file path=copy.ts"
         )
@@ -26,10 +24,10 @@ public struct FileStage: Stage, ~Copyable {
 
     /// A stage with the given parameters; reserves the file and changes nothing on disk.
     public init(arguments: StageArguments) throws(StageError) {
-        let policy = OutputReservation.Policy(noOverwrite: arguments.flag("no-overwrite"))
+        let policy = try OutputReservation.Policy(arguments)
         // A channel restarts by itself, and must not replace what it wrote before.
-        let appends = arguments.flag("append") || arguments.host != nil && policy == .replace
-        reservation = try OutputReservation(
+        let appends = arguments.flag("append") || arguments.host != nil && policy != .refuse
+        reservation = try OutputReservation.forMedia(
             path: arguments.text("path"), policy: appends ? .append : policy, rule: arguments.fileRule)
     }
 

@@ -35,8 +35,6 @@ public struct RecordStage: Stage, ~Copyable {
                 StageParameter(
                     "keep-size", .text, default: "",
                     "delete the index's oldest files when all have more than this size, such as 50GB"),
-                StageParameter(
-                    "no-overwrite", .flag, default: "false", "fail instead of replacing an existing file"),
                 StageParameter("duration", .seconds, default: "0", "end after so long; 0 for no limit"),
                 StageParameter(
                     "streams", .text, default: "",
@@ -44,7 +42,7 @@ public struct RecordStage: Stage, ~Copyable {
                 StageParameter(
                     "rewind", .seconds, default: "0",
                     "in a channel: let viewers go back so far in these segments of MPEG-TS; 0: not at all"),
-            ] + TranscodeStage.parameters(mode: "transcode"),
+            ] + OutputReservation.Policy.parameters + TranscodeStage.parameters(mode: "transcode"),
             mayBlock: true, batchInterval: .milliseconds(200),
             example:
                 "multicast-receive url=rtp://239.77.1.1:5004 ! reorder ! depacketize ! record output=show.mkv"
@@ -108,7 +106,7 @@ public struct RecordStage: Stage, ~Copyable {
         options.duration = arguments.duration("duration") ?? .zero
         options.indexPath = arguments.text("index")
         options.streams = arguments.text("streams")
-        options.noOverwrite = arguments.flag("no-overwrite")
+        options.policy = try .init(arguments)
         options.transcoding = try TranscodeStage.options(arguments, mode: "transcode")
         options.retention.age = arguments.duration("keep") ?? .zero
         if arguments.has("keep-size") {

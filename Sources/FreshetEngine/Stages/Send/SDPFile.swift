@@ -3,7 +3,7 @@ internal import FreshetMedia
 internal import FreshetNet
 internal import FreshetWire
 
-/// The SDP file of a sending stage. A command replaces any file with it; a channel replaces only its own.
+/// The SDP file of a sending stage. A command replaces only an SDP file of Freshet with it, and a channel only its own.
 ///
 /// A channel's file has a line with the channel's name. A file that Freshet wrote for the same destination also counts
 /// as its own, so a channel can be renamed.
@@ -18,10 +18,17 @@ struct SDPFile {
     /// Reserves the file that `arguments` name; `nil` when they name none. Changes nothing on disk.
     init?(_ arguments: StageArguments, rule: FileRule) throws(StageError) {
         if arguments.text("sdp").isEmpty { return nil }
-        reservation = try OutputReservation(
-            path: arguments.text("sdp"), policy: .init(noOverwrite: arguments.flag("no-overwrite")),
-            rule: rule)
+        let policy = try OutputReservation.Policy(arguments)
         channel = rule.channel
+        // A channel's file is checked when its description is known.
+        reservation = try OutputReservation.forText(
+            path: arguments.text("sdp"), policy: policy, rule: rule, kind: "an SDP file of Freshet"
+        ) { rule.channel != nil || SDPFile.isOwn($0) }
+    }
+
+    private static func isOwn(_ text: String) -> Bool {
+        let lines = text.split(separator: "\r\n")
+        return lines.first == "v=0" && lines.contains(tool[...])
     }
 
     /// The session description of the first RTP destination (RFC 8866).
@@ -44,8 +51,8 @@ struct SDPFile {
         return description.text
     }
 
-    /// Writes `description`; returns a line for the user when a command has replaced a file.
-    func write(_ description: String) throws(StageError) -> String? {
+    /// Writes `description`.
+    func write(_ description: String) throws(StageError) {
         let file = try TextOutput(reservation)
         guard let channel else { return try file.write(description) }
         let owner = "a=x-freshet-channel:\(channel)"
@@ -53,18 +60,17 @@ struct SDPFile {
         if !FileTail.isEmpty(reservation.path) {
             let (bytes, offset) = FileTail.read(reservation.path, byteCount: SDPFile.byteLimit)
             let former = String(decoding: bytes, as: UTF8.self)
-            if offset == 0, former == text { return nil }
-            let lines = former.split(separator: "\r\n")
-            guard offset == 0, lines.first == "v=0", lines.contains(SDPFile.tool[...]),
-                lines.contains(owner[...]) || SDPFile.destination(in: former) == SDPFile.destination(in: text)
+            if offset == 0, former == text { return }
+            guard offset == 0, SDPFile.isOwn(former),
+                former.split(separator: "\r\n").contains(owner[...])
+                    || SDPFile.destination(in: former) == SDPFile.destination(in: text)
             else {
                 throw .failure(
                     "\(reservation.path) exists and is not this channel's SDP file; remove it, or name another file"
                 )
             }
         }
-        _ = try file.write(text)
-        return nil
+        try file.write(text)
     }
 
     /// The lines with the address and the port, without the TTL.

@@ -24,9 +24,7 @@ enum SendParameters {
             ),
             FECPlan.parameter,
             StageParameter("sdp", .text, default: "", "write an SDP file"),
-            StageParameter(
-                "no-overwrite", .flag, default: "false", "fail instead of replacing an existing sdp file"),
-        ] + HistoryOptions.parameters
+        ] + OutputReservation.Policy.parameters + HistoryOptions.parameters
 
     /// The destination that `url` is, with the stage's parameters where it does not say.
     static func request(_ url: StreamURL, _ arguments: StageArguments) -> DestinationRequest {
@@ -88,10 +86,7 @@ struct SendStage<Variant: SendVariant>: Stage, ~Copyable {
         context.reportStatus(statusLines)
         if let trouble = sender?.trouble { context.report(.notice(trouble)) }
         if let notice = unusedInterfaceNotice { context.report(.notice(notice)) }
-        if let descriptionFile {
-            let text = try SDPFile.description(of: requests)
-            if let notice = try descriptionFile.write(text) { context.report(.notice(notice)) }
-        }
+        try descriptionFile?.write(try SDPFile.description(of: requests))
     }
 
     /// Where it sends. Only the first destinations of a long list are named.
