@@ -10,7 +10,7 @@ final class FragmentMuxer {
             // frag_discont keeps the first frame's time. skip_trailer keeps no index, which would grow for ever.
             ("movflags", "+frag_custom+delay_moov+default_base_moof+frag_discont+skip_trailer"),
             ("use_editlist", "0"), ("video_track_timescale", "\(videoTimeScale)"),
-        ], needsSeeking: false)
+        ])
 
     private final class Bytes: MuxedBytes {
         var bytes: [UInt8] = []

@@ -63,9 +63,12 @@ final class Demuxer: FrameReader {
         let described = selected.compactMap { index in
             first.first { $0.stream == index }?.track ?? streams[index]?.follower.track
         }
-        format = MediaFormat(
-            opening: described, starts: selected.map(container.startMicroseconds(ofStream:)),
-            medium(of: selected))
+        let starts = selected.map { start(of: $0, in: first) }
+        var medium = medium(of: selected)
+        if container.isMatroska {
+            medium.startMicroseconds = starts.reduce(medium.startMicroseconds) { min($0, $1 ?? $0) }
+        }
+        format = MediaFormat(opening: described, starts: starts, medium)
         let isStream = container.mayJump || !options.isLocal || container.formatName == "flv"
         tracks = TrackSet(format, streams: selected, mayStop: isStream)
         if let notice { tracks.events.append(.notice(notice)) }
@@ -128,6 +131,16 @@ final class Demuxer: FrameReader {
             }
         }
         return queue.popLast()
+    }
+
+    /// When the first frame of `stream` plays. Since FFmpeg 8.1, the start of AAC in Matroska leaves out its priming, which
+    /// is among the `first` frames all the same.
+    private func start(of stream: Int, in first: [TrackFrame]) -> Int64? {
+        let stated = container.startMicroseconds(ofStream: stream)
+        guard container.isMatroska, let stated, let frame = first.first(where: { $0.stream == stream }),
+            frame.track.codec == AV_CODEC_ID_AAC
+        else { return stated }
+        return min(stated, frame.time)
     }
 
     private func medium(of selected: [Int]) -> MediaFormat.Medium {

@@ -106,6 +106,8 @@ final class InputContainer {
     let formatName: String
     /// True for MP4 and QuickTime.
     var isMP4: Bool { formatName.hasPrefix("mov,") }
+    /// True for Matroska and WebM.
+    var isMatroska: Bool { formatName.hasPrefix("matroska") }
     /// True when the container's clock may jump (transport streams).
     var mayJump: Bool { context.pointee.iformat.pointee.flags & AVFMT_TS_DISCONT != 0 }
     /// True when the container has no presentation times.
@@ -124,7 +126,7 @@ final class InputContainer {
     /// it does in a playlist.
     var statedMicroseconds: Int64? {
         // These containers state when the medium ends.
-        let isEnd = formatName == "flv" || formatName.hasPrefix("matroska")
+        let isEnd = formatName == "flv" || isMatroska
         let duration = context.pointee.duration
         let whole =
             duration - (isEnd && (0..<max(0, duration)).contains(startMicroseconds) ? startMicroseconds : 0)

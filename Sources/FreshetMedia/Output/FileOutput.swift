@@ -174,6 +174,13 @@ final class FileOutput: MuxedBytes {
     /// A path by which it can be read, even after it was deleted.
     var descriptorPath: String { "/proc/self/fd/\(descriptor)" }
 
+    /// Writes all of `bytes` at `position`.
+    func write(_ bytes: UnsafeRawBufferPointer, at position: Int64) throws(StageError) {
+        guard position == self.position || seek(to: position), write(bytes) >= 0 else {
+            throw failure ?? .cannotWrite(path)
+        }
+    }
+
     /// Writes all of `text`.
     func write(text: String) throws(StageError) {
         if Array(text.utf8).withUnsafeBytes(write) < 0 { throw failure ?? .failure("cannot write \(path)") }

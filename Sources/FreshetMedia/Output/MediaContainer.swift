@@ -9,46 +9,39 @@ struct MediaContainer {
     let muxerName: String
     /// Options for the muxer.
     let settings: [(name: String, value: String)]
-    /// True when the muxer goes back in the file to complete what it wrote.
-    let needsSeeking: Bool
 
     /// The containers that `format=` names, with the file name extensions that choose them.
     private static let table: [(container: MediaContainer, extensions: [String])] = [
         (.transportStream, ["ts", "mts", "m2t", "mpegts"]),
         (
             MediaContainer(
-                name: "mkv", muxerName: "matroska", settings: [("cluster_time_limit", "500")],
-                needsSeeking: true),
+                name: "mkv", muxerName: "matroska", settings: [("cluster_time_limit", "500")]),
             ["mkv", "mka", "mks"]
         ),
         (
             MediaContainer(
-                name: "webm", muxerName: "webm", settings: [("cluster_time_limit", "500")], needsSeeking: true
+                name: "webm", muxerName: "webm", settings: [("cluster_time_limit", "500")]
             ),
             ["webm"]
         ),
-        (.fragmentedMP4, ["mp4", "m4v", "m4a"]),
-        (MediaContainer(name: "mp4", muxerName: "mp4", settings: [], needsSeeking: true), []),
-        (MediaContainer(name: "mov", muxerName: "mov", settings: [], needsSeeking: true), ["mov"]),
-        (MediaContainer(name: "mp3", muxerName: "mp3", settings: [], needsSeeking: true), ["mp3"]),
-        (MediaContainer(name: "mp2", muxerName: "mp2", settings: [], needsSeeking: false), ["mp2", "m2a"]),
-        (MediaContainer(name: "aac", muxerName: "adts", settings: [], needsSeeking: false), ["aac", "adts"]),
-        (MediaContainer(name: "ac3", muxerName: "ac3", settings: [], needsSeeking: false), ["ac3"]),
+        (.fragmentedMP4, []),
+        (MediaContainer(fragmented: "mp4", name: "mp4"), ["mp4", "m4v", "m4a"]),
+        (MediaContainer(fragmented: "mov", name: "mov"), ["mov"]),
+        (MediaContainer(name: "mp3", muxerName: "mp3", settings: []), ["mp3"]),
+        (MediaContainer(name: "mp2", muxerName: "mp2", settings: []), ["mp2", "m2a"]),
+        (MediaContainer(name: "aac", muxerName: "adts", settings: []), ["aac", "adts"]),
+        (MediaContainer(name: "ac3", muxerName: "ac3", settings: []), ["ac3"]),
         (
-            MediaContainer(name: "ogg", muxerName: "ogg", settings: [], needsSeeking: false),
+            MediaContainer(name: "ogg", muxerName: "ogg", settings: []),
             ["ogg", "opus", "oga"]
         ),
     ]
 
     /// MPEG-TS.
     static let transportStream = MediaContainer(
-        name: "ts", muxerName: "mpegts", settings: [], needsSeeking: false)
-    /// MP4 in fragments of half a second, each complete when it is written: readable up to there whatever
-    /// happens.
-    static let fragmentedMP4 = MediaContainer(
-        name: "fragmented-mp4", muxerName: "mp4",
-        settings: [("movflags", "+delay_moov+default_base_moof"), ("frag_duration", "500000")],
-        needsSeeking: false)
+        name: "ts", muxerName: "mpegts", settings: [])
+    /// MP4 that stays in fragments when it is complete.
+    static let fragmentedMP4 = MediaContainer(fragmented: "mp4", name: "fragmented-mp4")
 
     /// With these, the end of such a file gets the index of an ordinary MP4, and its fragments become plain media data.
     /// With `delay_moov`, FFmpeg 7.1 would damage the file. The first fragment is therefore described by the header.
@@ -58,12 +51,10 @@ struct MediaContainer {
 
     /// MPEG-TS in the segments of HLS. Tables are needed only at the start of a segment.
     static let hls = MediaContainer(
-        name: "HLS", muxerName: "mpegts", settings: [("pat_period", "60"), ("sdt_period", "60")],
-        needsSeeking: false)
+        name: "HLS", muxerName: "mpegts", settings: [("pat_period", "60"), ("sdt_period", "60")])
     /// FLV as RTMP carries it.
     static let flv = MediaContainer(
-        name: "RTMP", muxerName: "flv", settings: [("flvflags", "no_duration_filesize+no_sequence_end")],
-        needsSeeking: false)
+        name: "RTMP", muxerName: "flv", settings: [("flvflags", "no_duration_filesize+no_sequence_end")])
 
     /// The names that `format=` takes.
     static var names: [String] { table.map(\.container.name) }
@@ -95,6 +86,12 @@ struct MediaContainer {
     var keepsLATM: Bool { isTransportStream && name != MediaContainer.hls.name }
     /// True for MP4 and QuickTime.
     var isMP4: Bool { muxerName == "mp4" || muxerName == "mov" }
+    /// True when a ``FragmentStart`` looks after its fragments.
+    var isFragmented: Bool { ["mp4", "mov", MediaContainer.fragmentedMP4.name].contains(name) }
+    /// True when a file of it ends with ``hybridSettings``.
+    var isHybrid: Bool {
+        isFragmented && name != MediaContainer.fragmentedMP4.name && FFmpegVersion.writesHybridMP4
+    }
     /// True for a container that is one audio stream and nothing else.
     var isElementary: Bool { ["mp3", "mp2", "adts", "ac3"].contains(muxerName) }
     /// True for a container that is written without video.
@@ -138,8 +135,7 @@ struct MediaContainer {
     private func writesHeader(for track: MediaTrack) -> Bool {
         guard ["matroska", "mp4", "mov"].contains(muxerName) else { return true }
         let unseekable = MediaContainer(
-            name: "", muxerName: muxerName, settings: isMP4 ? MediaContainer.fragmentedMP4.settings : [],
-            needsSeeking: false)
+            name: "", muxerName: muxerName, settings: isMP4 ? MediaContainer.fragmentedMP4.settings : [])
         defer { track.ffmpeg.forgetLog() }
         guard let trial = try? OutputContainer(track.ffmpeg, unseekable, into: MuxedBuffer()),
             (try? trial.addStream(track, pid: 0)) != nil
@@ -192,6 +188,14 @@ struct MediaContainer {
 }
 
 extension MediaContainer {
+    /// MP4 or QuickTime in fragments of half a second. Each is complete when it is written, so a file can be read up to
+    /// there whatever happens.
+    private init(fragmented muxerName: String, name: String) {
+        self.init(
+            name: name, muxerName: muxerName,
+            settings: [("movflags", "+delay_moov+default_base_moof"), ("frag_duration", "500000")])
+    }
+
     /// The container that `format=` calls `name`.
     init(named name: String) throws(StageError) {
         let wanted = name == "fmp4" ? "fragmented-mp4" : name

@@ -57,7 +57,7 @@ final class OutputContainer {
         ffmpeg.forgetLog()
         let code = ffmpeg.calls.avformat_write_header(context, &settings.pointer)
         if code < 0 { throw failure(code, "cannot begin") }
-        if container.name == MediaContainer.fragmentedMP4.name {
+        if container.isFragmented {
             fragmentStart = FragmentStart(ffmpeg, context, examples: examples)
         }
     }

@@ -60,10 +60,8 @@ public final class SampleMuxer {
         let gapByteCount = options.muxRate / 8 * Int(SampleMuxer.longestPaddedGap / 1_000_000)
         buffer = MuxedBuffer(limit: (64 << 20) + gapByteCount)
         self.sink = sink ?? buffer
-        var container = try MediaContainer(named: options.formatName)
-        // What goes down a pipeline cannot be gone back to.
-        if container.name == "mp4" || container.name == "mov" { container = .fragmentedMP4 }
-        self.container = container
+        let named = try MediaContainer(named: options.formatName)
+        container = named.isMP4 ? .fragmentedMP4 : named
         let longestGap =
             options.muxRate > 0 ? SampleMuxer.longestPaddedGap : ClockFiller.longestGapMicroseconds
         timeline = Timeline(longestGap: container.isTransportStream ? longestGap : .max)

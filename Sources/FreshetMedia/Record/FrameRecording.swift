@@ -15,8 +15,6 @@ final class FrameRecording: FrameWriter {
         /// Segments end by the local clock.
         var isAligned = false
         var durationMicroseconds: Int64 = 0
-        /// A fragmented MP4 becomes an ordinary one when it is complete.
-        var isHybrid = false
     }
 
     /// What is known of one track.
@@ -270,10 +268,7 @@ final class FrameRecording: FrameWriter {
     {
         let file = disk.makeFile(reason: reason)
         var muxing = muxing
-        if options.isHybrid, file.canSeek {
-            muxing.settings = MediaContainer.hybridSettings
-            file.target.syncsBeforeRewriting = true
-        }
+        if options.container.isHybrid, file.canSeek { muxing.settings = MediaContainer.hybridSettings }
         _ = alignment?.hasPassed()
         let part = try MuxedFile(ffmpeg, format, in: file, muxing, start: start)
         parts.append(part)
@@ -296,6 +291,8 @@ final class FrameRecording: FrameWriter {
             tracks[index].home = nil
             if !hasTimedOut || hasStopped(index, in: done) { tracks[index].start = DecodableStart() }
         }
+        done.muxer.flush()
+        done.file.holdRewrites()
         try done.muxer.finish()
         disk.complete(
             done.file, startMicroseconds: done.start - (first ?? done.start),

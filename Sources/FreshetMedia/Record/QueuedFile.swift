@@ -7,11 +7,8 @@ final class QueuedFile: MuxedBytes {
     /// The real file, which only the disk's writing thread uses.
     final class Target {
         var file: FileOutput?
-        var position: Int64 = 0
         /// False where each sync would store the whole file again.
         var isSyncedWhileOpen = true
-        /// True for a file whose end replaces its header. It is set before the first write.
-        var syncsBeforeRewriting = false
         let sidecar: SidecarWriter?
 
         init(sidecar: SidecarWriter?) { self.sidecar = sidecar }
@@ -58,6 +55,10 @@ final class QueuedFile: MuxedBytes {
     @exclusivity(unchecked) private var open: (block: Block, generation: Int)?
     @exclusivity(unchecked) private var position: Int64 = 0
     @exclusivity(unchecked) private var size: Int64 = 0
+    /// What is written in front of this position goes into ``rewrites``.
+    @exclusivity(unchecked) private var heldBefore: Int64 = 0
+    /// The changes to its header that wait until all else is on the disk.
+    private(set) var rewrites: [(position: Int64, bytes: [UInt8])] = []
 
     init(on disk: RecordingDisk, canSeek: Bool, sidecar: SidecarWriter?) {
         target = Target(sidecar: sidecar)
@@ -78,9 +79,20 @@ final class QueuedFile: MuxedBytes {
     }
 
     override func write(_ bytes: UnsafeRawBufferPointer) -> Int32 {
-        append(bytes)
+        guard position < heldBefore else {
+            append(bytes)
+            return 0
+        }
+        rewrites.append((position, Array(bytes)))
+        position += Int64(bytes.count)
+        size = max(size, position)
+        open = nil
         return 0
     }
+
+    /// The muxer is about to complete the file. Its new header refers to an index at the end, and FFmpeg 7.1 and 8.0 write
+    /// that of an MP4 first. A full disk or a power cut between the two would destroy the file.
+    func holdRewrites() { heldBefore = size }
 
     /// Adds `bytes`. It waits only while the disk is too far behind.
     func append(_ bytes: UnsafeRawBufferPointer) {

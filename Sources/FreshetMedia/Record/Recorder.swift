@@ -7,9 +7,7 @@ import Glibc
 ///
 /// A transport stream into `.ts` is written byte for byte, without FFmpeg. Into any other container it is
 /// remuxed; samples are muxed directly. A track that the container cannot carry is re-encoded.
-/// `.ts`, `.mkv` and `.mp4` can be
-/// read up to the last half second whatever ends the process: an `.mp4` is written in fragments. `format=mp4`
-/// writes the plain kind, whose index is at its end and is there only after a clean one.
+/// Every file can be read up to its last half second, whatever ends the process: MP4 and QuickTime are written in fragments.
 public final class Recorder {
     /// What to record to.
     public struct Options: Sendable {
@@ -324,9 +322,6 @@ public final class Recorder {
         var frames = FrameRecording.Options(container: container)
         frames.segmentMicroseconds = options.segment.count / 1000
         frames.isAligned = options.alignsSegments
-        frames.isHybrid =
-            FFmpegVersion.writesHybridMP4 && options.formatName.isEmpty
-            && container.name == MediaContainer.fragmentedMP4.name
         frames.durationMicroseconds = options.duration.count / 1000
         let recording = FrameRecording(ffmpeg, frames, disk: disk, board: board)
         let transcoder = Transcoder(options.transcoding, for: container, into: recording)

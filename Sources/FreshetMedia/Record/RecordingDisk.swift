@@ -136,11 +136,17 @@ final class RecordingDisk {
 
     /// Has `file` synced and listed. Nothing more may be written to it.
     func complete(_ file: QueuedFile, startMicroseconds: Int64, durationMicroseconds: Int64) {
-        writes.add { [catalog, syncs, unsynced, target = file.target] in
+        writes.add { [catalog, syncs, unsynced, target = file.target, rewrites = file.rewrites] in
             guard let done = target.file.take() else { return }
             unsynced.remove(done)
             target.sidecar?.write(beside: done)
             syncs.add { () throws(StageError) in
+                if !rewrites.isEmpty, target.isSyncedWhileOpen { try done.syncContent() }
+                for (position, bytes) in rewrites {
+                    try bytes.span.withUnsafeBytes { bytes throws(StageError) in
+                        try done.write(bytes, at: position)
+                    }
+                }
                 target.sidecar?.complete(done)
                 try catalog.add(
                     done, startMicroseconds: startMicroseconds, durationMicroseconds: durationMicroseconds)
@@ -160,15 +166,7 @@ final class RecordingDisk {
         if isUrgent { writes.hurry() }
         writes.add(isUrgent: false) { [unsynced, spares] () throws(StageError) in
             guard let file = target.file else { return }
-            let bytes = block.take()
-            // A header that is rewritten refers to what follows it, which a power cut must not lose.
-            if position < target.position, target.isSyncedWhileOpen, target.syncsBeforeRewriting {
-                try file.syncContent()
-            }
-            guard position == target.position || file.seek(to: position), file.write(bytes) >= 0 else {
-                throw file.failure ?? .cannotWrite(file.path)
-            }
-            target.position = position + Int64(bytes.count)
+            try file.write(block.take(), at: position)
             target.sidecar?.write(beside: file)
             if target.isSyncedWhileOpen { unsynced.add(file) }
             spares.blocks.withLock { if $0.count < RecordingDisk.spareLimit { $0.append(block) } }

@@ -8,15 +8,17 @@ import Testing
 
     init() throws { clips = try Clips() }
 
-    private func recording(_ ending: String) throws -> [UInt8] {
-        try Bench().record(
-            try Clips.read(clips.show("in.ts", seconds: 3)), .init(path: clips.path("whole.\(ending)")))
+    private func recording(_ ending: String, format: String = "") throws -> [UInt8] {
+        var options = Recorder.Options(path: clips.path("whole.\(ending)"))
+        options.formatName = format
+        try Bench().record(try Clips.read(clips.show("in.ts", seconds: 3)), options)
         return try Clips.read(clips.path("whole.\(ending)"))
     }
 
     @Test(arguments: ["ts", "mkv", "mp4"], [0, 5000])
     func `a file is cut back to its last whole unit`(ending: String, zeroCount: Int) throws {
-        let whole = try recording(ending)
+        // A file that is still being written has its fragments.
+        let whole = try recording(ending, format: ending == "mp4" ? "fragmented-mp4" : "")
         let cut = whole.prefix(whole.count * 2 / 3) + repeatElement(0, count: zeroCount)
         let path = try clips.write("cut.\(ending)", Array(cut))
         let isWhole = CutShortFile(path: path)?.makeWhole()

@@ -36,7 +36,7 @@ import Testing
         let parts = try segments(of: Clips.read(path), "mkv")
         #expect(parts.count == 6)
         #expect(try Probe.frameCount("v", parts) == 600)
-        #expect(try Probe.frameCount("a", parts) == Probe.frameCount("a", [path]))
+        #expect(try Probe.packetCount("a", parts) == Probe.packetCount("a", [path]))
     }
 
     /// The type and the offset of each box at the top of an MP4.

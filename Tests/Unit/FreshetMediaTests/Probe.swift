@@ -25,6 +25,11 @@ enum Probe {
         }
     }
 
+    /// How many coded frames of that kind `paths` have. FFmpeg 8.1 decodes one fewer where Matroska marks priming.
+    static func packetCount(_ kind: String, _ paths: [String]) throws -> Int {
+        try paths.flatMap { try lines($0, "packet=pts_time", streams: kind) }.count { Double($0) != nil }
+    }
+
     /// The steps between the sorted presentation times of the stream `kind` ("v" or "a") of `path`, in seconds.
     static func steps(_ kind: String, _ path: String) throws -> [Double] {
         let times = try lines(path, "packet=pts_time", streams: kind).compactMap { Double($0) }.sorted()

@@ -124,9 +124,13 @@ import Testing
         }
         #expect(try abs(lead(options.path) - lead(source)) < 0.001)
         #expect(try Contents(options.path) == Contents(stream))
+        guard kind == "mkv" else { return }
+        // FFmpeg 8.1 no longer counts the priming into the start of what it reads.
+        try Bench().record(try Clips.read(options.path), .init(path: clips.path("c.mkv")))
+        #expect(try abs(end(clips.path("c.mkv")) - end(options.path)) < 0.005)
     }
 
-    @Test(arguments: ["ts", "mkv", "mp4"])
+    @Test(arguments: ["ts", "mkv", "mp4", "mov"])
     func whatWasRecordedIsReadableBeforeTheEnd(_ kind: String) throws {
         let path = try clips.make("a.ts", Self.arguments)
         let source = try Clips.read(path)
@@ -294,7 +298,9 @@ import Testing
         #expect(throws: StageError.self) { try Bench().record(before, .init(path: path)) }
         _ = consume input
         #expect(try Clips.read(path) == before)
-        try Bench().record(Array(before.prefix(1_316)), .init(path: path))
+        var options = Recorder.Options(path: path)
+        options.policy = .replace
+        try Bench().record(Array(before.prefix(1_316)), options)
         #expect(try Clips.read(path).count == 1_316)
     }
 

@@ -148,7 +148,7 @@ import Testing
         #expect(try Probe.pictures([sent.path]) == Probe.pictures([show, insert, show]))
         #expect(sent.facts.streamCounts == (muxing.contains("ac3") ? [2, 2, 2] : [2]), "\(sent.notices)")
         let (files, _) = try record(source, "mkv")
-        #expect(try Probe.frameCount("a", files) >= Probe.frameCount("a", [show, insert, show]) - 1)
+        #expect(try Probe.packetCount("a", files) >= Probe.packetCount("a", [show, insert, show]) - 1)
     }
 
     @Test func `HLS segments that begin without tables lose nothing, and a byte order mark does no harm`()

@@ -17,9 +17,8 @@ public struct RecordStage: Stage, ~Copyable {
                     "the file; may contain strftime fields (%Y-%m-%d) and %05d for the segment number"),
                 StageParameter(
                     "format", .text, default: "",
-                    "the container, where the file's name says nothing: ts, mkv, fragmented-mp4, mp4, mov, "
-                        + "webm, mp3, mp2, aac, ac3, ogg (.mp4 is fragmented-mp4: good up to the last half second "
-                        + "whatever ends the program; mp4 is the plain kind, good after a clean end only)"),
+                    "the container, where the file's name says nothing: ts, mkv, mp4, fragmented-mp4, mov, "
+                        + "webm, mp3, mp2, aac, ac3, ogg"),
                 StageParameter(
                     "segment", .seconds, default: "0",
                     "begin a new file at the first keyframe after so long; 0 for one file"),
