@@ -32,17 +32,18 @@ struct ListAudio {
         var language: String?
     }
 
-    /// Audio below this sample rate is for speech, and would spoil the entries behind it.
-    private static let lowestFullRate: Int32 = 22050
-    /// So many files are opened to be sure that audio which no encoder makes can be copied throughout.
+    /// Audio below this sample rate lacks treble, and would spoil the entries behind it.
+    private static let lowestFullRate: Int32 = 44100
+    /// So many files are opened to find better audio, or to be sure that audio which no encoder makes can be copied
+    /// throughout.
     private static let previewLimit = 100
     /// So many are opened to find further tracks. Every list does that, and waits for it.
     static let trackPreviewLimit = 8
 
     private var slots: [Slot] = []
 
-    /// Begins the list with `tracks`, which are its first audio.
-    mutating func begin(with tracks: [MediaTrack], _ preview: () -> PlaylistPreview) {
+    /// Begins the list with `tracks`, which are its first audio. A list that `mayGrow` may get further entries.
+    mutating func begin(with tracks: [MediaTrack], mayGrow: Bool, _ preview: () -> PlaylistPreview) {
         guard let main = TrackIdentity.main(among: tracks) else { return }
         slots = ([main] + tracks.filter { $0 !== main }).map { track in
             let own = AudioCoding(track)
@@ -54,13 +55,27 @@ struct ListAudio {
             _ = pair(MediaFormat(item.audio.map { .init(track: $0) }, .init()))
             return false
         }
+        raiseMainCoding(mayGrow: mayGrow, preview)
+    }
+
+    /// Audio that is mono or lacks treble gets the stereo and the sample rate that later entries have.
+    private mutating func raiseMainCoding(mayGrow: Bool, _ preview: () -> PlaylistPreview) {
         let own = slots[0].coding
-        if own.sampleRate < ListAudio.lowestFullRate,
-            let better = preview().first(where: { ListAudio.main(of: $0)?.sampleRate ?? 0 > own.sampleRate })
-        {
-            let channelCount = max(own.channelCount, min(2, ListAudio.main(of: better)?.channelCount ?? 0))
-            slots[0].coding = AudioCoding(codec: own.codec, sampleRate: 48000, channelCount: channelCount)
+        var rate = own.sampleRate
+        var channelCount = own.channelCount
+        func isFull() -> Bool { rate >= ListAudio.lowestFullRate && channelCount >= 2 }
+        if isFull() { return }
+        _ = preview().first(mediaLimit: ListAudio.previewLimit) { item in
+            // The rate cannot change later.
+            if case .unknown = item, rate < ListAudio.lowestFullRate { rate = 48000 }
+            guard let other = ListAudio.main(of: item) else { return false }
+            if own.sampleRate < ListAudio.lowestFullRate { rate = max(rate, min(48000, other.sampleRate)) }
+            channelCount = max(channelCount, min(2, other.channelCount))
+            return isFull()
         }
+        if mayGrow, rate < ListAudio.lowestFullRate { rate = 48000 }
+        guard (rate, channelCount) != (own.sampleRate, own.channelCount) else { return }
+        slots[0].coding = AudioCoding(codec: own.codec, sampleRate: rate, channelCount: channelCount)
     }
 
     /// What each of the list's tracks carries for an entry with `format`. A track that has stopped is filled too.
@@ -92,7 +107,13 @@ struct ListAudio {
             }
             if number > 0, sources[number] == nil { part.attributes.disposition &= ~AV_DISPOSITION_DEFAULT }
             if AudioCoding(part.track) != slots[number].coding {
-                slots[number].coding = slots[number].coding.successor
+                let next = slots[number].coding.successor
+                // Players follow a change from mono to stereo.
+                let channelCount = sources[number] == nil ? 0 : min(2, AudioCoding(part.track).channelCount)
+                slots[number].coding =
+                    channelCount > next.channelCount
+                    ? AudioCoding(codec: next.codec, sampleRate: next.sampleRate, channelCount: channelCount)
+                    : next
             }
             part.attributes.list = .audio(number: number, slots[number].coding)
             return part

@@ -41,6 +41,8 @@ struct ListTracks {
     private var hasLookedForAudio = false
     /// False when a selection of streams may have left video or audio out on purpose.
     private let wantsAllStreams: Bool
+    /// True for a loop without an end, which reads its folders and lists afresh.
+    private let isEndless: Bool
     private let walk: PlaylistWalk
     /// The marked copies of the last format's tracks. A track that has not changed must stay the same object.
     private var marked = PassMemory<Label, (own: MediaTrack, copy: MediaTrack)>()
@@ -50,6 +52,7 @@ struct ListTracks {
         mode = options.isBackup ? .own : options.fillsTracks ? .steady : .silence
         video = ListVideo(isSteady: mode == .steady)
         wantsAllStreams = ["", "all"].contains(options.streams)
+        isEndless = options.rounds == nil
         self.walk = walk
     }
 
@@ -108,7 +111,9 @@ struct ListTracks {
 
     private mutating func begin(with tracks: [MediaTrack]) {
         firstAudio = tracks
-        if mode == .steady { audio.begin(with: tracks, walk.preview) }
+        if mode == .steady {
+            audio.begin(with: tracks, mayGrow: isEndless && !walk.isSingleFile, walk.preview)
+        }
     }
 
     /// A first entry without audio gets silence like the audio of the entries that follow. Pictures always get silence.

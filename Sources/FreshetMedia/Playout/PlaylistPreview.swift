@@ -75,7 +75,7 @@ final class PlaylistPreview {
         if let known = items[member.location] { return known }
         var item: Item?
         if MediaInput.isMediaFile(member.location) {
-            switch try? opener.open(member, as: .frames).source {
+            switch try? opener.open(member, as: .frames, isPreview: true).source {
             case .picture: item = .picture
             case .frames(let reader): item = (try? reader.next()?.format).map { .media($0.tracks) }
             default: break

@@ -32,7 +32,10 @@ import Testing
     @Test(arguments: [
         (["-c:a aac -ac 2", "-c:a aac -ar 44100", "-c:a aac -ac 6", "-c:a ac3"], [3, 2] as [UInt8]),
         (["-c:a aac -ar 44100 -ac 6", "-c:a aac -ac 2"], [4, 6]),
-        (["-c:a flac -ar 96000", "-c:a aac -ac 2"], [3, 1]),
+        (["-c:a flac -ar 96000", "-c:a aac"], [3, 1]),
+        // One mono clip does not make the others mono.
+        (["-c:a aac", "-c:a aac", "-c:a aac -ac 2"], [3, 2]),
+        (["-c:a aac -ar 22050 -ac 2", "-c:a aac"], [3, 2]),
         // A low rate stays only while nothing is better.
         (["-c:a aac -ar 16000", "-c:a aac -ar 8000"], [8, 1]),
         (["-c:a aac -ar 8000", "-c:a aac -ac 2"], [3, 2]),
@@ -55,11 +58,11 @@ import Testing
         "-c:a mp2 -ar 24000", "-c:a libmp3lame -ar 11025", "-c:a ac3 -ar 32000", "-c:a libopus",
     ])
     func `other codecs are matched too`(coding: String) throws {
-        let paths = try sounds([coding, "-c:a flac -ar 8000 -ac 2"])
+        let paths = try sounds([coding + " -ac 2", "-c:a flac -ar 8000"])
         let entries = "stream=codec_name,sample_rate,channels"
         let sent = try clips.send(paths).path
         #expect(try Probe.lines(sent, entries) == Probe.lines(paths[0], entries))
-        #expect(try Probe.runs(sent, "channels", streams: "a") == ["1"])
+        #expect(try Probe.runs(sent, "channels", streams: "a") == ["2"])
     }
 
     @Test func `a second language stays, and has the main audio where an entry lacks it`() throws {
