@@ -1,7 +1,7 @@
 import CLinux
 import Glibc
 
-/// An extended attribute of a channel's complete segment, with what its bytes cannot tell when its sidecar is rebuilt.
+/// An extended attribute of a channel's segment, with what its bytes cannot tell when its sidecar is rebuilt.
 struct RewindMark {
     private static let attribute = "user.freshet.rewind"
 
@@ -11,9 +11,12 @@ struct RewindMark {
     /// The channel has needed no token for all of that time.
     var isOpen: Bool
     var channel: String
+    /// How many bytes of the segment it tells of, as it was read.
+    private(set) var byteCount: Int64 = 0
 
-    /// The start of the file at `path`, also if it has grown since it was marked.
-    static func start(of path: String) -> Int64? { RewindMark(of: path, byteCount: 0)?.start }
+    init(start: Int64, end: Int64, isOpen: Bool, channel: String) {
+        (self.start, self.end, self.isOpen, self.channel) = (start, end, isOpen, channel)
+    }
 
     /// The channel of the file at `path`, also if it has grown since it was marked.
     static func channel(of path: String) -> String? { RewindMark(of: path, byteCount: 0)?.channel }
@@ -33,5 +36,6 @@ extension RewindMark {
             let end = Int64(fields[2]), 0 <= start, start <= end, end < RewindView.latestTime
         else { return nil }
         self.init(start: start, end: end, isOpen: fields[3] == "open", channel: fields[4])
+        self.byteCount = Int64(fields[0]) ?? 0
     }
 }

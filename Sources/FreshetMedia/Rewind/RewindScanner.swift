@@ -60,7 +60,7 @@ package final class RewindScanner: @unchecked Sendable {
         do { _ = try rebuilt.write(beside: path, rule: index.rule(for: path)) } catch {
             index.report("a segment's keyframes are not saved: \(error.message)")
         }
-        if mark == nil {
+        if mark == nil, RewindMark(of: path, byteCount: 1) == nil {
             index.report(
                 "some segments do not say whether the channel was open, so rewinding into them needs a token; "
                     + "freshet token --since makes one")

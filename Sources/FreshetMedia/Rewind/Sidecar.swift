@@ -18,9 +18,11 @@ struct Sidecar {
     /// Deletes the sidecar of `segment`, if there is one. Another file of that name stays.
     static func remove(of segment: String) { if isSidecar(path(of: segment)) { unlink(path(of: segment)) } }
 
+    static func hasName(_ path: String) -> Bool { path.hasSuffix(Sidecar.path(of: "")) }
+
     /// True for a sidecar, also one that a crash has left empty or filled with zeros.
     static func isSidecar(_ path: String) -> Bool {
-        guard path.hasSuffix(Sidecar.path(of: "")) else { return false }
+        guard hasName(path) else { return false }
         return format.utf8.starts(
             with: FileTail.head(of: path).utf8.prefix(format.utf8.count).prefix { $0 != 0 })
     }
@@ -50,8 +52,8 @@ struct Sidecar {
         return sidecar
     }
 
-    /// Makes the sidecar of `segment` from its bytes. Without a `mark`, the segment counts as recorded while `channel`
-    /// was closed, and as ending by its last write.
+    /// Makes the sidecar of `segment` from its bytes. Without a `mark` for all of it, the segment ends by its last write,
+    /// and counts as recorded while `channel` was closed, except for the part that a mark from before a crash tells of.
     static func rebuild(of segment: String, status: stat, mark: RewindMark?, channel: String) -> Sidecar {
         var sidecar = Sidecar(channel: channel)
         var cutter = StreamCutter(lengthMicroseconds: nil)
@@ -77,13 +79,16 @@ struct Sidecar {
         if let entry = builder.end(at: offset) { sidecar.entries.append(entry) }
         let played = max(1, sidecar.entries.last?.end ?? 0)
         let end = mark?.end ?? status.modificationMilliseconds
-        let start = min(end, mark?.start ?? RewindMark.start(of: segment) ?? max(0, end - played))
+        let known = mark ?? RewindMark(of: segment, byteCount: 0)
+        let start = min(end, known?.start ?? max(0, end - played))
         // The bytes do not tell where the source has paused. A later time than the true one would open them to a new token.
         let scale = min(1, Double(end - start) / Double(played))
         for (index, entry) in sidecar.entries.enumerated() {
             sidecar.entries[index].start = start + Int64(Double(entry.start) * scale)
             sidecar.entries[index].end = start + Int64(Double(entry.end) * scale)
-            if mark?.isOpen == true { sidecar.entries[index].flags.insert(.open) }
+            if let known, known.isOpen, entry.endOffset <= known.byteCount {
+                sidecar.entries[index].flags.insert(.open)
+            }
         }
         return sidecar
     }

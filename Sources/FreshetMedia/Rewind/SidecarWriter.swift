@@ -36,7 +36,8 @@ final class SidecarWriter: @unchecked Sendable {
             start: mark?.start ?? first.start, end: last.end,
             isOpen: mark?.isOpen != false && entries.allSatisfy { $0.flags.contains(.open) },
             channel: index.channel)
-        guard isWanted else { return }
+        // Without a sidecar, only the mark tells after a crash how much was recorded while the channel was open.
+        guard isWanted else { return mark?.write(to: segment.path, byteCount: last.endOffset) ?? () }
         if isFirst { mark?.write(to: segment.path, byteCount: 0) }
         do throws(StageError) {
             if file == nil {
