@@ -35,6 +35,9 @@ struct FrameScanner {
 
     var leadingStream: (pid: UInt16, type: UInt8) { (finder.pid, finder.streamType) }
 
+    /// True when the program lists video and nothing else that plays.
+    var isVideoAlone: Bool { finder.isVideoAlone }
+
     /// Reads up to the first frame; false when there is none.
     mutating func readTables(within byteCount: Int64) -> Bool {
         var first: Frame?

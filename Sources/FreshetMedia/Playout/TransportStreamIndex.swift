@@ -86,7 +86,10 @@ struct TransportStreamIndex {
     /// True when this stream goes on where `earlier` has ended, as the next segment of a recording does.
     func continues(_ earlier: TransportStreamIndex) -> Bool {
         let step = Self.step(from: earlier.marks[earlier.marks.count - 1], to: marks[0])
-        return scanner.leadingStream == earlier.scanner.leadingStream && (1...Self.second).contains(step)
+        // A segment of a still screen may end seconds before the next one's first frame.
+        let longest =
+            scanner.isVideoAlone && earlier.scanner.isVideoAlone ? StillPause.longestTicks : Self.second
+        return scanner.leadingStream == earlier.scanner.leadingStream && (1...longest).contains(step)
     }
 
     /// Where to begin for a start after `microseconds`; `nil` if reading fails. Moves the position of the bytes.
@@ -112,7 +115,7 @@ struct TransportStreamIndex {
         scanner.scan(from: from.offset == marks[0].offset ? 0 : from.offset, byteCount: .max) { frame in
             var mark = Mark(offset: frame.offset, time: frame.time)
             let step = Self.step(from: last, to: mark)
-            let isJump = !isSteady && !(-Self.second...PlayedTime.longestStep).contains(step)
+            let isJump = !isSteady && PlayedTime.isJump(step, mayHavePaused: frame.finder.mayHavePaused)
             mark.played = last.played + (isJump ? lastDuration : step)
             last = mark
             hasArrived = mark.played > target + Self.second / 1000

@@ -9,6 +9,7 @@ struct ElementaryReaders {
     /// The codecs that were found by content, by PID.
     private(set) var probedCodecs: [UInt16: AVCodecID] = [:]
     private let isLive: Bool
+    private var pause = StillPause()
     private var byPID: [UInt16: [ElementaryReader]] = [:]
     /// By the PID of the PCR.
     private var clocks: [UInt16: ProgramClock] = [:]
@@ -61,6 +62,7 @@ struct ElementaryReaders {
     {
         var hasProbed = false
         var isScrambled = false
+        if !isLive { pause.take(packet, bytes: bytes) }
         for reader in byPID[packet.pid] ?? [] {
             let isClear = try reader.append(packet, bytes: bytes, ready: &ready)
             if !isClear, reader.listed.track.isPlayed { isScrambled = true }
@@ -69,7 +71,7 @@ struct ElementaryReaders {
             hasProbed = true
         }
         if packet.flags.contains(.hasClockReference), let clock = clocks[packet.pid] {
-            clock.advance(by: packet)
+            clock.advance(by: packet, mayHavePaused: pause.mayHavePaused())
             for reader in all where reader.clock === clock { try reader.flushIfPaused(ready: &ready) }
         }
         return (hasProbed, isScrambled)

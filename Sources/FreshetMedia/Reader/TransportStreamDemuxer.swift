@@ -1,10 +1,10 @@
 import FreshetCore
+import FreshetWire
 
 /// Pulls the frames of a transport stream from its bytes, through a ``TransportStreamReader``.
 final class TransportStreamDemuxer: FrameReader {
     /// Bytes that bring no frame for so long are a stall. Video alone may stand still for longer.
     private static let stallTimeout = Nanoseconds.seconds(10)
-    private static let videoStallTimeout = Nanoseconds.seconds(60)
     /// How long a track that the PMT lists is awaited at the start.
     private static let startTimeoutMicroseconds: Int64 = 5_000_000
 
@@ -47,7 +47,7 @@ final class TransportStreamDemuxer: FrameReader {
 
     override func next() throws(StageError) -> FrameEvent? {
         while events.isEmpty, !isAtEnd {
-            let timeout = reader.expectsSteadyFrames ? Self.stallTimeout : Self.videoStallTimeout
+            let timeout = reader.expectsSteadyFrames ? Self.stallTimeout : StillPause.liveTimeout
             guard let onStall, let frameless, frameless >= timeout else {
                 try read()
                 continue

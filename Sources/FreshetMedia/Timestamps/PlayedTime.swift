@@ -42,11 +42,11 @@ struct PlayedTime {
         silence >= (leading == nil ? PlayedTime.shortestSilence : PlayedTime.stopTimeout)
     }
 
-    /// Takes the decoding time of a frame of the leading stream.
-    mutating func take(frameTime time: Int64, of pid: UInt16) {
+    /// Takes the decoding time of a frame of the leading stream, which `mayHavePaused` before it.
+    mutating func take(frameTime time: Int64, of pid: UInt16, mayHavePaused: Bool = false) {
         let step = leading.flatMap { $0.pid == pid ? PlayedTime.step(from: $0.time, to: time) : nil }
         if step == 0 { return }
-        let isJump = step.map { !(-PlayedTime.longestStepBack...PlayedTime.longestStep).contains($0) } ?? true
+        let isJump = step.map { PlayedTime.isJump($0, mayHavePaused: mayHavePaused) } ?? true
         if !isJump, let step, step < 0 { return }
         ticksAtFrame += isJump ? 0 : step ?? 0
         if isJump || isLeadingStopped { ticksAtFrame = max(ticksAtFrame, ticks ?? 0) }
@@ -90,6 +90,11 @@ struct PlayedTime {
     private mutating func raiseSilence(to next: Int64) {
         silence = max(silence, next)
         if silence >= PlayedTime.shortestSilence { ticks = max(ticks ?? 0, ticksAtFrame + silence) }
+    }
+
+    /// True when a `step` from one frame to the next is a jump of the clock.
+    static func isJump(_ step: Int64, mayHavePaused: Bool) -> Bool {
+        !(-longestStepBack...(mayHavePaused ? StillPause.longestTicks : longestStep)).contains(step)
     }
 
     /// From one timestamp to another, the shorter way round.

@@ -13,11 +13,13 @@ final class ProgramClock {
     private var furthestPlayed: Int64?
     private var unwrapper = CounterUnwrapper(bitCount: ClockReference.timestampBitCount)
 
-    /// Takes the PCR of `packet`.
-    func advance(by packet: TSPacket) {
+    /// Takes the PCR of `packet`. The stream `mayHavePaused` since the last one.
+    func advance(by packet: TSPacket, mayHavePaused: Bool = false) {
         let wrapped = UInt64(packet.clockReference / 300)
         let now = lastPlayed == nil ? unwrapper.unwrap(wrapped) : unwrapper.peek(wrapped)
-        if let run, (0...ProgramClock.second).contains(now - run.upperBound),
+        if let run,
+            (0...(mayHavePaused ? StillPause.longestTicks : ProgramClock.second)).contains(
+                now - run.upperBound),
             !packet.flags.contains(.isDiscontinuity)
         {
             self.run = run.lowerBound...now

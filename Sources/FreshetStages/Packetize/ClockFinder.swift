@@ -44,6 +44,8 @@ struct ClockFinder: Sendable {
     private var otherReference: Candidate?
     private var decodingTimes: Candidate?
     private var sparse = SparseClock()
+    /// To be asked at each reference.
+    var pause = StillPause()
     private var tables = ProgramReader()
     /// The main program's PCR PID, and whether it is still to take over.
     private var namedPID = TSPacket.nullPID
@@ -134,6 +136,7 @@ struct ClockFinder: Sendable {
 
     private mutating func followTables(_ bytes: RawSpan) {
         guard let packet = TSPacket(parsing: bytes) else { return }
+        pause.take(packet, bytes: bytes)
         var named = namedPID
         tables.take(packet, bytes: bytes) { named = $0.clockPID ?? named }
         if named != namedPID { isNamedPIDNew = true }

@@ -71,8 +71,10 @@ struct PCRTimeline: Sendable {
     }
 
     /// Takes in the reference `value` (27 MHz, wrapped) of the packet at `position`. True when the clock
-    /// jumped there.
-    mutating func add(_ value: Int64, at position: Int64, isDiscontinuity: Bool = false) -> Bool {
+    /// jumped there. A stream that `mayHavePaused` may leap further; see ``StillPause``.
+    mutating func add(
+        _ value: Int64, at position: Int64, isDiscontinuity: Bool = false, mayHavePaused: Bool = false
+    ) -> Bool {
         guard let last else {
             let time = hasLine ? extrapolated(to: position) : value
             self.last = Reference(position: position, value: value, time: time)
@@ -83,7 +85,8 @@ struct PCRTimeline: Sendable {
         let step = ClockReference.step(from: last.value, to: value)
         let byteCount = position &- last.position
         if isDiscontinuity { return jump(to: value, at: position) }
-        guard isPlausible(step: step, byteCount: byteCount) else {
+        let isPause = mayHavePaused && (PCRTimeline.longStep...StillPause.longestTicks * 300).contains(step)
+        guard isPause || isPlausible(step: step, byteCount: byteCount) else {
             return (0..<PCRTimeline.shortStep).contains(step) ? false : jump(to: value, at: position)
         }
         if !isVariable, rate.isKnown, case let expected = rate.ticks(for: byteCount) {

@@ -338,7 +338,9 @@ public struct TSPacketizer: ~Copyable {
         case .none:
             return
         case .reference(let value, let isDiscontinuity):
-            isJump = timeline.add(value, at: position, isDiscontinuity: isDiscontinuity)
+            isJump = timeline.add(
+                value, at: position, isDiscontinuity: isDiscontinuity,
+                mayHavePaused: finder.pause.mayHavePaused())
         case .changed(let first, let last):
             isJump = timeline.knownPosition != nil
             timeline.changeClock()

@@ -7,8 +7,14 @@ package struct KeyframeFinder {
     package private(set) var streamType: UInt8 = 0
     /// False for a program without video.
     package private(set) var isVideo = false
+    /// True for a program with video and no other stream that may be played.
+    package private(set) var isVideoAlone = false
     /// The program's tables.
     package private(set) var reader = ProgramReader()
+
+    /// True when the last frame may follow a still screen.
+    package private(set) var mayHavePaused = false
+    private var pause = StillPause()
 
     /// A finder that has seen no tables.
     package init() {}
@@ -17,22 +23,28 @@ package struct KeyframeFinder {
     package mutating func take(_ packet: TSPacket, bytes: RawSpan) -> PESHeader? {
         guard packet.flags.contains(.startsUnit) || reader.directory.isInSection else { return nil }
         noteTables(packet, bytes)
-        return packet.pid == pid ? PESHeader(leniently: packet, bytes: bytes) : nil
+        pause.take(packet, bytes: bytes)
+        guard packet.pid == pid else { return nil }
+        mayHavePaused = pause.mayHavePaused()
+        return PESHeader(leniently: packet, bytes: bytes)
     }
 
     private mutating func noteTables(_ packet: TSPacket, _ bytes: RawSpan) {
         var found = (pid: pid, streamType: streamType, isVideo: isVideo)
+        var playedCount: Int?
         reader.take(packet, bytes: bytes) { map in
             found = (TSPacket.nullPID, 0, false)
             var streams = map.streams
-            while !found.isVideo, let stream = streams.next() {
-                guard found.pid == TSPacket.nullPID || stream.isVideo, stream.mayBePlayed else {
-                    continue
-                }
+            playedCount = 0
+            while let stream = streams.next() {
+                guard stream.mayBePlayed else { continue }
+                playedCount? += 1
+                guard !found.isVideo, found.pid == TSPacket.nullPID || stream.isVideo else { continue }
                 found = (stream.pid, stream.streamType, stream.isVideo)
             }
         }
         (pid, streamType, isVideo) = found
+        if let playedCount { isVideoAlone = isVideo && playedCount == 1 }
     }
 
     /// True when a decoder can start with the frame that begins in `packet`: it is marked so, or has parameter sets or

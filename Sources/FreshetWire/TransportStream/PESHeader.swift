@@ -67,6 +67,12 @@ public struct PESHeader: Equatable, Sendable {
     /// When it is decoded: the DTS, or else the PTS.
     package var time: Int64? { decodingTime ?? presentationTime }
 
+    /// True when it begins video or audio in `packet`. AC-3 has no stream ID of its own.
+    package func isPlayed(in packet: TSPacket, bytes: RawSpan) -> Bool {
+        let start = packet.payloadOffset + headerByteCount
+        return isVideo || isAudio || start + 2 <= TSPacket.byteCount && bytes.uint16(at: start) == 0x0B77
+    }
+
     /// Program stream map and directory, padding, private stream 2, ECM, EMM, DSM-CC and H.222.1 type E carry no header.
     private static func hasOptionalHeader(_ streamID: UInt8) -> Bool {
         switch streamID {
