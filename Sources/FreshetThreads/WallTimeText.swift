@@ -8,8 +8,9 @@ extension WallTime {
     /// Whole milliseconds since 1970.
     package var milliseconds: Int64 { nanoseconds / 1_000_000 }
 
-    /// Reads a time of RFC 3339 from 1970 to 2199, whose seconds may be left out. An error calls the value `name`.
-    package init(parsing text: String, name: String) throws(StageError) {
+    /// Reads a time of RFC 3339 from 1970 to 2199, whose seconds may be left out. One that
+    /// `isLocalByDefault` needs no zone. An error calls the value `name`.
+    package init(parsing text: String, name: String, isLocalByDefault: Bool = false) throws(StageError) {
         var rest = Array(text.utf8)[...]
         func take(_ marks: String) -> Bool {
             guard let first = rest.first, marks.utf8.contains(first) else { return false }
@@ -35,9 +36,11 @@ extension WallTime {
             _ = take(":")
             return number(0...59).map { sign * (hours * 60 + $0) }
         }
-        let refusal = StageError.usage(
-            "\(name) must be a time with its zone, such as 2030-05-17T14:30:00Z or 2030-05-17T16:30:00+02:00"
-                + (text.isEmpty ? "" : ", not '\(text.prefix(40))'"))
+        var refusal: StageError {
+            .usage(
+                "\(name) must be a time with its zone, such as 2030-05-17T14:30:00Z or 2030-05-17T16:30:00+02:00"
+                    + (text.isEmpty ? "" : ", not '\(text.prefix(40))'"))
+        }
         guard let year = number(1970...2199), take("-"), let month = number(1...12), take("-"),
             let day = number(1...31), take("Tt "), let hour = number(0...23), take(":"),
             let minute = number(0...59),
@@ -50,8 +53,11 @@ extension WallTime {
         date.tm_mday = day
         let midnight = Int64(timegm(&date))
         // A day that its month lacks has become one of the next month.
-        guard date.tm_mday == day, let offset = offsetMinutes(), rest.isEmpty else { throw refusal }
-        let seconds = max(0, midnight + Int64((hour * 60 + minute - offset) * 60 + second))
+        guard date.tm_mday == day else { throw refusal }
+        (date.tm_hour, date.tm_min, date.tm_sec, date.tm_isdst) = (hour, minute, second, -1)
+        let local = isLocalByDefault && rest.isEmpty ? Int64(mktime(&date)) : nil
+        let zoned = offsetMinutes().map { midnight + Int64((hour * 60 + minute - $0) * 60 + second) }
+        guard let seconds = (local ?? zoned).map({ max(0, $0) }), rest.isEmpty else { throw refusal }
         self.init(milliseconds: seconds * 1000 + (Int64(String(decoding: fraction, as: UTF8.self)) ?? 0))
     }
 }
