@@ -11,6 +11,8 @@ enum CommandLineTool {
         static let done: Int32 = 0
         static let failure: Int32 = 1
         static let usage: Int32 = 2
+        /// A recording was written, and has a gap.
+        static let incomplete: Int32 = 3
     }
 
     /// The program's version.
@@ -49,9 +51,14 @@ enum CommandLineTool {
             let name = ["--help": "help", "-h": "help", "--version": "version"][first] ?? first
             return try Command.named(name).run(Array(words.dropFirst()))
         } catch {
-            Terminal.error((Journal.isStandardError ? Journal.errorPrefix : "") + "freshet: \(error)")
+            show(error)
             return error.kind == .usage ? Status.usage : Status.failure
         }
+    }
+
+    /// Tells the user of `error`.
+    static func show(_ error: PipelineError) {
+        Terminal.error((Journal.isStandardError ? Journal.errorPrefix : "") + "freshet: \(error)")
     }
 
     /// The program's arguments. One that is not UTF-8 is refused: repaired, it would name another file.

@@ -1,3 +1,4 @@
+import FreshetCore
 import FreshetEngine
 
 /// One run of a pipeline from the command line: signals, progress, statistics, reports.
@@ -22,14 +23,28 @@ struct PipelineRun {
         try engine.watch(signals.number)
         try signals.listen()
         var failure: PipelineError?
+        var isStopped = false
         do {
             try engine.run { engine in
-                if signals.isStopRequested { engine.stop() }
+                if signals.isStopRequested {
+                    isStopped = true
+                    engine.stop()
+                }
                 reporter.tick(engine)
             }
         } catch { failure = error }
         reporter.finish(engine, hasFailed: failure != nil)
-        if let failure { throw failure }
-        return CommandLineTool.Status.done
+        let gaps = engine.counters().first?.gaps
+        let verdicts = gaps?.verdicts ?? []
+        // What was recorded before the source failed is good.
+        if let failure {
+            guard gaps?.hasSourceFailed == true, !verdicts.isEmpty else { throw failure }
+            CommandLineTool.show(failure)
+        }
+        for verdict in verdicts where !verdict.isWhole || !options.isQuiet {
+            Terminal.error("freshet: \(verdict.line)")
+        }
+        if !isStopped, verdicts.contains(where: { !$0.isWhole }) { return CommandLineTool.Status.incomplete }
+        return failure == nil ? CommandLineTool.Status.done : CommandLineTool.Status.failure
     }
 }

@@ -57,6 +57,9 @@ package final class PlayoutPosition: Sendable {
     /// One sentence on what the input has begun with. Making it may read a file.
     package var inputSummary: String? { summary.withLock { $0 }?() }
 
+    /// True when the run has a pacer.
+    package var isPaced: Bool { speed.load(ordering: .relaxed) > 0 }
+
     /// The run has a pacer.
     package func notePacer(speedPartsPerMillion: Int64) {
         speed.store((speedPartsPerMillion + 999_999) / 1_000_000, ordering: .relaxed)

@@ -71,6 +71,8 @@ public struct StageContext: ~Copyable {
     public var gatherInterval = Nanoseconds.zero
     /// What the source and the pacer of one pipeline tell each other; `nil` outside an engine.
     package var position: PlayoutPosition?
+    /// What is missing of the stream, for its recorders; `nil` outside an engine.
+    package var gaps: StreamGaps?
     /// The stage's counters. They are added to the statistics and to a channel's metrics.
     public var counters = Counters()
     /// Set by a stage that checks the stream.

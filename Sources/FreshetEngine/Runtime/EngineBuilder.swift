@@ -19,6 +19,7 @@ struct EngineBuilder {
     private let family = SlotFamily()
     private let sharedState = SharedStageState()
     private let position = PlayoutPosition()
+    private var gaps = StreamGaps()
     private let handover: InputHandover?
     /// The memory of outputs that have ended, for those that are added.
     var spareRings: [ParcelRing] = []
@@ -41,6 +42,7 @@ struct EngineBuilder {
         channelStages = (channel?.supervision.channelStages ?? [])[...]
         keepsTime = channel != nil || EngineBuilder.keepsTime(stages)
         handover = stages.contains { $0.has(.takesOverInput) } ? InputHandover() : nil
+        gaps.isRecorded = channel == nil && stages.flattened.contains { $0.has(.records) }
         random = PRNG(seed: seed)
         let limit = options.packetLimit + EngineBuilder.heldCount(stages)
         mainPool = PacketPool(slotCount: limit, family: family)
@@ -85,6 +87,9 @@ struct EngineBuilder {
         var context = StageContext(pool: pool, random: random.split(by: stageCount))
         context.reportsStatus = options.reportsStatus
         context.position = position
+        context.gaps = gaps
+        // A channel's branches change while it runs.
+        if environment == nil { context.gaps?.branch = branch }
         context.handover = handover
         if pool === mainPool { context.shared = sharedState }
         return context

@@ -15,6 +15,8 @@ public struct StageReport: Sendable {
     var problem: String?
     /// What its pipeline is playing.
     var position: PlayoutPosition?
+    /// What is missing of its pipeline's stream.
+    package var gaps: StreamGaps?
     /// That of its ``SegmentStep``.
     var id = 0
     /// Those of its descriptor.
@@ -51,7 +53,8 @@ final class LoopReport: Sendable {
             StageReport(
                 name: $0.descriptor.name, branch: $0.branch, counters: $0.stage.context.counters,
                 health: $0.stage.context.health, problem: $0.stage.context.problem,
-                position: $0.stage.context.position, id: $0.id, traits: $0.descriptor.traits)
+                position: $0.stage.context.position, gaps: $0.stage.context.gaps, id: $0.id,
+                traits: $0.descriptor.traits)
         }
         board.withLock { $0.stages = stages }
     }

@@ -315,6 +315,7 @@ package final class PipelineSegment {
     private func endSource(by cause: Failure) -> Bool {
         guard hasOwnSource, (finishIndex ?? 0) == 0, cause.index == 0 else { return false }
         failure = steps[0].failure(cause.error)
+        steps[0].stage.context.gaps?.hasSourceFailed = cause.error.kind == .failure
         finishIndex = 1
         return true
     }

@@ -42,6 +42,8 @@ package final class FailoverSwitch {
     private var programme: MediaFormat?
     private var feed: FrameFeed?
     /// No frame of the present feed has passed.
+    /// Since when the backup plays.
+    private var backupStart: Instant?
     private var isBackupNew = true
     /// Events that are ready, in order.
     private var ready: [FrameEvent] = []
@@ -248,6 +250,13 @@ package final class FailoverSwitch {
         context.shared.isOnBackup = side == .backup
         context.counters[.onBackup] = side == .backup ? 1 : 0
         if side == before { return }
+        // The backup is not what a recording is of.
+        let absence = exchange(&backupStart, with: side == .backup ? context.now : nil).map {
+            context.now - $0
+        }
+        if side == .backup || absence != nil {
+            context.gaps?.report(.outage, before: .zero, length: absence ?? .zero)
+        }
         if side == .backup {
             context.counters.add(.failovers)
             context.report(.notice("the source is away; the backup plays"))

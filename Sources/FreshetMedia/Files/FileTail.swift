@@ -20,9 +20,9 @@ package enum FileTail {
     }
 
     /// The first bytes of the regular file at `path` as text, which are enough to tell its kind.
-    package static func head(of path: String) -> String {
+    package static func head(of path: String, byteCount: Int64 = 4096) -> String {
         guard stat.of(path)?.fileType == S_IFREG else { return "" }
-        return String(decoding: bytes(of: path, at: 0, count: 4096), as: UTF8.self)
+        return String(decoding: bytes(of: path, at: 0, count: byteCount), as: UTF8.self)
     }
 
     /// True unless `path` leads to a regular file with content. An unreadable file has content too.

@@ -16,9 +16,9 @@ final class Demuxer: FrameReader {
         /// `nil` where frames must not wait, and for MP4, which has no timestamps of single frames.
         var repair: TimestampRepair?
         var hasBegun = false
-        /// The clock of HLS jumps only between segments, and one of MP4 begins with a keyframe, so a gap before any
-        /// other picture is a pause. The audio that would show this comes after all of the segment's video.
-        var isVideoInMP4Segments = false
+        /// The clock of HLS jumps only between segments. One of MP4, or of video alone, begins with a keyframe, so a gap
+        /// before any other picture is a pause. The audio that would show this comes after all of the segment's video.
+        var jumpsOnlyAtKeyframes = false
     }
 
     /// The most packets read ahead at the start, and the pictures among them that show whether they have times.
@@ -43,6 +43,7 @@ final class Demuxer: FrameReader {
     private var hasDamagedTimes = false
     private var hasReportedDamage = false
     private var hasReportedRepair = false
+    private var hasReportedCut = false
     private var isAtEnd = false
     /// What ended the input; thrown when the frames before it are given.
     private var failure: StageError?
@@ -77,6 +78,9 @@ final class Demuxer: FrameReader {
 
     /// True when the content has not shown the container, or no better than a file name's extension would.
     var isFormatGuessed: Bool { container.context.pointee.probe_score <= AVPROBE_SCORE_EXTENSION }
+
+    /// True once a frame was left out because the medium ends, or is damaged, inside it.
+    var isCutShort: Bool { container.isCutShort }
 
     /// The picture file in the tags of music: the front cover, or else the first.
     var coverArt: [UInt8]? {
@@ -270,7 +274,7 @@ final class Demuxer: FrameReader {
             return hasDamagedTimes = true
         }
         if streams[index]?.hasBegun == false { begin(follower.track, with: sample) }
-        if streams[index]?.isVideoInMP4Segments == true, !sample.isKeyframe { sample.followsPause = true }
+        if streams[index]?.jumpsOnlyAtKeyframes == true, !sample.isKeyframe { sample.followsPause = true }
         for kept in streams[index]?.hidden.append(sample, of: follower.track) ?? [] {
             try follower.take(kept, ready: &ready)
         }
@@ -281,7 +285,9 @@ final class Demuxer: FrameReader {
     private func begin(_ track: MediaTrack, with sample: Sample) {
         streams[sample.track]?.hasBegun = true
         if track.isVideo, formatName == "hls" {
-            streams[sample.track]?.isVideoInMP4Segments = VideoHeaders.isMP4Record(track.extradata)
+            let hasAudio = streams.contains { $0?.follower.track.isAudio == true }
+            streams[sample.track]?.jumpsOnlyAtKeyframes =
+                VideoHeaders.isMP4Record(track.extradata) || !hasAudio
         }
         guard format.tracks.isEmpty, track.isVideo, sample.isHidden,
             let start = container.startMicroseconds(ofStream: sample.track)
@@ -314,6 +320,12 @@ final class Demuxer: FrameReader {
         if !hasReportedRepair, streams.contains(where: { $0?.repair?.hasRepaired == true }) {
             hasReportedRepair = true
             tracks.events.append(.notice(TimestampRepair.notice(of: options.name)))
+        }
+        if container.takeMissedSegments() {
+            tracks.events.append(.notice("\(options.name): a segment cannot be fetched, and is left out"))
+        }
+        if isAtEnd, isCutShort, !exchange(&hasReportedCut, with: true) {
+            options.gaps?.report(.cut, before: Instant(nanoseconds: SilenceTimeout.now()))
         }
         let hasDamage =
             container.isCutShort || hasDamagedTimes || streams.contains { $0?.follower.hasDamage == true }

@@ -21,6 +21,10 @@ final class InputContainer {
         var selection = StreamSelection("")
         /// How long a server may be silent; zero is for ever.
         var timeout = Nanoseconds.zero
+        /// Replaces that.
+        var patience: ConnectionPatience?
+        /// Is told what is missing.
+        var gaps: StreamGaps?
         /// How much of the stream to probe for streams that have not begun, in microseconds; `nil` is FFmpeg's choice.
         var analyzeMicroseconds: Int64?
         /// Where to start, in microseconds from the medium's start.
@@ -54,6 +58,7 @@ final class InputContainer {
     private let options: Options
     private let bridge: InputBridge?
     private let nested: NestedInputs
+    private var faults = SegmentFaults()
     private let use: FileInUse?
     private let timeout: SilenceTimeout
     /// For a segmented stream: the monotonic time, in nanoseconds, until which the frames read so far play; and the
@@ -65,7 +70,7 @@ final class InputContainer {
     init(_ ffmpeg: FFmpeg, _ options: Options, bytes: MediaBytes?) throws(StageError) {
         self.ffmpeg = ffmpeg
         self.options = options
-        let timeout = SilenceTimeout(options.timeout)
+        let timeout = SilenceTimeout(options.timeout, patience: options.patience)
         let bridge = bytes.map { InputBridge(ffmpeg, $0, timeout: timeout) }
         (self.timeout, self.bridge) = (timeout, bridge)
         use = FileInUse(path: options.url.hasPrefix("file:") ? String(options.url.dropFirst(5)) : options.url)
@@ -80,10 +85,13 @@ final class InputContainer {
         let nested = NestedInputs(
             ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout)
         self.nested = nested
-        var settings = OptionDictionary(ffmpeg, options.connection + options.settings + NestedInputs.settings)
+        var settings = OptionDictionary(
+            ffmpeg, NestedInputs.defaults + options.connection + options.settings + NestedInputs.settings)
         ffmpeg.forgetLog()
         timeout.restart()
-        let code = ffmpeg.calls.avformat_open_input(&opened, options.url, inputFormat, &settings.pointer)
+        let code = SegmentFaults.watch(context) {
+            ffmpeg.calls.avformat_open_input(&opened, options.url, inputFormat, &settings.pointer)
+        }
         if code < 0 {
             throw nested.refusal ?? InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout)
         }
@@ -91,9 +99,15 @@ final class InputContainer {
         formatName = String(cString: context.pointee.iformat.pointee.name)
         usedOptions = settings.taken(of: options.settings)
         timeout.watched = context
+        timeout.noteConnection(to: options.url)
         if formatName == "flv" { cffmpeg_release_zero_pages(context) }
         if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
         if options.isProbed { try probe() }
+        // Probing also reads the renditions that are left out, and a live stream may be joined at any segment.
+        let videoCount = (0..<Int(context.pointee.nb_streams)).count {
+            context.pointee.streams[$0]?.pointee.codecpar.pointee.codec_type == AVMEDIA_TYPE_VIDEO
+        }
+        faults.take(areGaps: videoCount <= 1 && context.pointee.duration > 0, for: options.gaps)
     }
 
     deinit {
@@ -104,6 +118,8 @@ final class InputContainer {
 
     /// The name of the demuxer.
     let formatName: String
+    /// True once after segments were left out.
+    func takeMissedSegments() -> Bool { exchange(&faults.hasNews, with: false) }
     /// True for MP4 and QuickTime.
     var isMP4: Bool { formatName.hasPrefix("mov,") }
     /// True for Matroska and WebM.
@@ -162,7 +178,7 @@ final class InputContainer {
 
     private func probe() throws(StageError) {
         timeout.restart()
-        let code = ffmpeg.calls.avformat_find_stream_info(context, nil)
+        let code = SegmentFaults.watch(context) { ffmpeg.calls.avformat_find_stream_info(context, nil) }
         // Probing has freed 2 MB of decoders, which malloc would keep for as long as a live input plays.
         if !options.isLocal { cffmpeg_release_free_pages() }
         if let refusal = nested.refusal { throw refusal }
@@ -195,8 +211,13 @@ final class InputContainer {
         let packet = sample.packet
         while true {
             timeout.restart()
-            let code = ffmpeg.calls.av_read_frame(context, packet)
+            let code = SegmentFaults.watch(context) { ffmpeg.calls.av_read_frame(context, packet) }
             if let refusal = nested.refusal { throw refusal }
+            faults.take(areGaps: true, for: options.gaps)
+            if !MediaInterrupt.isRequested, faults.endsInput(isAtEnd: code < 0) {
+                throw .failure(
+                    "\(options.name) broke off: \(nested.lastFailure ?? timeout.explain(code, ffmpeg))")
+            }
             if code >= 0 || code == Int32(CFFMPEG_EOF), context.pointee.pb?.pointee.eof_reached == 1,
                 ffmpeg.hasLogged(InputContainer.earlyEnd)
             {

@@ -42,6 +42,10 @@ final class InputOpener {
             roots.append(member)
         }
         guard roots.count > 1 else { return }
+        // A shell's wildcard names them too.
+        if roots.contains(where: { !FolderListing.describesRecording($0.location) }) {
+            roots.removeAll { FolderListing.describesRecording($0.location) }
+        }
         if locations.contains("-") { throw .usage("standard input cannot be one of several inputs") }
         // A typing error is told now, not when its turn has come.
         for location in locations where MediaOpener.scheme(of: location) == nil && options.formatName.isEmpty
@@ -93,8 +97,9 @@ final class InputOpener {
     }
 
     /// Opens `member` at `start`, in microseconds. A playlist that cannot be read whole is given as it was before.
+    /// What a preview lacks is no gap.
     func open(
-        _ member: Playlist.Member, as form: MediaOpener.Form, start: Int64 = 0,
+        _ member: Playlist.Member, as form: MediaOpener.Form, start: Int64 = 0, isPreview: Bool = false,
         openNextSegment: SegmentChain.Opener? = nil
     ) throws(StageError) -> OpenedInput {
         if let opened = early.removeValue(forKey: member.location) { return opened }
@@ -103,7 +108,10 @@ final class InputOpener {
         let kept = "the playlist stays as it was"
         let opened: OpenedInput
         do {
-            opened = try openWithSubtitles(member, as: form, start: start, openNextSegment: openNextSegment)
+            var options = options
+            if isPreview { options.gaps = nil }
+            opened = try openWithSubtitles(
+                member, options, as: form, start: start, openNextSegment: openNextSegment)
         } catch {
             guard let former, error.kind == .failure else { throw error }
             report("\(error.message); \(kept)")
@@ -122,7 +130,7 @@ final class InputOpener {
     }
 
     private func openWithSubtitles(
-        _ member: Playlist.Member, as form: MediaOpener.Form, start: Int64,
+        _ member: Playlist.Member, _ options: MediaInput.Options, as form: MediaOpener.Form, start: Int64,
         openNextSegment: SegmentChain.Opener?
     ) throws(StageError) -> OpenedInput {
         var options = options

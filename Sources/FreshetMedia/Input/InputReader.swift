@@ -9,6 +9,12 @@ final class InputReader {
     var isIdle: Bool { stream?.isIdle ?? hasReported }
     /// When to read again, if the last read gave nothing because a playlist waits.
     private(set) var retryTime: Instant?
+    /// The gaps that a recording's index tells of, each by its distance from the start. Joining its files hides them.
+    var knownGaps: ArraySlice<RecordingGap> = []
+    /// The time of the first frame, and how long before the start that is.
+    private var origin: (time: MediaTime?, preroll: Int64)?
+    /// How many of those gaps were reported.
+    private var gapCount: Int64 = 0
     private let opener: InputOpener
     private var stream: TransportStreamSource?
     private var frames: FrameReader?
@@ -115,14 +121,22 @@ final class InputReader {
     {
         guard let frames else { return false }
         defer {
-            context.counters.add(.lost, cffmpeg_take_lost_count())
+            let lostCount = cffmpeg_take_lost_count()
+            if lostCount > 0 { context.gaps?.report(.loss, before: context.now, length: .zero) }
+            context.counters.add(.lost, lostCount)
             context.counters.add(.clockCorrections, clock?.takeCorrectionCount() ?? 0)
         }
         hasReported = false
         while FramePacker.canPut(into: output, context: context) {
-            guard let event = try frames.next() else { return playlist?.pause != nil }
+            guard let event = try frames.next() else {
+                if playlist?.pause == nil, !MediaInterrupt.isRequested {
+                    reportGaps(upTo: .max, context: context)
+                }
+                return playlist?.pause != nil
+            }
             watch?.take(event, now: context.now)
             packer?.put(event, into: &output, context: &context)
+            if !knownGaps.isEmpty || gapCount > 0 { placeGaps(before: event, in: output, context: context) }
             switch event {
             case .format(let format): beginEntry(with: format)
             // A folder may have more notices than the context holds.
@@ -132,6 +146,28 @@ final class InputReader {
             if hasReported { break }
         }
         return true
+    }
+
+    /// Reports the known gaps before `event`, which is the last packet of `output`. Its arrival tells it from the frames
+    /// before such a gap.
+    private func placeGaps(
+        before event: FrameEvent, in output: borrowing PacketBatch, context: borrowing StageContext
+    ) {
+        if let format = event.format { origin = origin ?? (nil, format.medium.prerollMicroseconds / 1000) }
+        guard event.isFrame, let (first, preroll) = origin else { return }
+        let time = output[output.count - 1].info.mediaTime
+        origin?.time = first ?? time
+        reportGaps(upTo: time.since(first ?? time).count / 1_000_000 - preroll, context: context)
+        output[output.count - 1].info.arrival = context.now + Nanoseconds(gapCount)
+    }
+
+    private func reportGaps(upTo offset: Int64, context: borrowing StageContext) {
+        while let gap = knownGaps.first, gap.from <= offset {
+            knownGaps.removeFirst()
+            gapCount += 1
+            context.gaps?.report(
+                gap.cause, before: context.now + Nanoseconds(gapCount), length: .milliseconds(gap.length))
+        }
     }
 
     private func beginEntry(with format: MediaFormat) {

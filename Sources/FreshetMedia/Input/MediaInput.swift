@@ -24,6 +24,8 @@ public struct MediaInput: ~Copyable {
         /// Where to start, counted from the start of the medium or the list: at the keyframe at or before that time. Only
         /// media that can be sought in.
         public var start = Nanoseconds.zero
+        /// The same as the user has written it, which may be a time of day; see ``ExcerptStart``.
+        package var excerptStart: String?
         /// How long to play from there, over all rounds; `nil` is to the end.
         package var duration: Nanoseconds?
         /// How long a server, a pipe or standard input may be silent; zero is for ever. `nil` is ten seconds for a
@@ -59,6 +61,10 @@ public struct MediaInput: ~Copyable {
         var namedFileLimit = 10
         /// Is told which entry is read.
         package var position: PlayoutPosition?
+        /// Is told what is missing.
+        package var gaps: StreamGaps?
+        /// Set for a source that is opened again when its connection has died. It replaces ``timeout`` for a server.
+        package var patience: ConnectionPatience?
         /// What is opened instead of ``location``, if it has that location.
         package var publishPoint: PublishPoint?
         /// A UDP socket that is read instead of opening a `udp://` location.
@@ -94,6 +100,8 @@ public struct MediaInput: ~Copyable {
     public var isIdle: Bool { reader.isIdle }
     /// How the medium's data arrives. Its packets are marked so.
     package let delivery: Delivery
+    /// The same for a recorder, to which live HLS differs from a file.
+    package let timing: StreamGaps.Timing
     /// True when somebody said how long the medium is: at its end it is over, and does not go on later.
     public let isFinite: Bool
     /// When to read again, if the last read gave nothing because a playlist waits.
@@ -105,6 +113,8 @@ public struct MediaInput: ~Copyable {
     /// Opens what `options` say; waits for a server. Interrupted (``MediaInterrupt``), it is a medium at its
     /// end.
     public init(_ options: Options) throws(StageError) {
+        var options = options
+        let excerpt = try Excerpt(&options)
         let opener = try InputOpener(options)
         var opened: OpenedInput?
         do throws(StageError) { opened = try opener.open() } catch {
@@ -117,10 +127,13 @@ public struct MediaInput: ~Copyable {
         }
         options.position?.restart()
         let reader = InputReader(opener)
+        reader.knownGaps = (excerpt?.gaps ?? [])[...]
         if let opened { try reader.play(opened, for: options.duration.map { max(1, $0.count / 1000) }) }
         self.reader = reader
         delivery = opened?.delivery ?? .stored
         isFinite = opened?.isFinite ?? false
+        timing =
+            delivery != .stored ? .live : isFinite || opened?.lengthMicroseconds != nil ? .stored : .segmented
     }
 
     /// Leaves no more than `limit` of ``Options/duration``.

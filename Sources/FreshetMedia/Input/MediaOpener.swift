@@ -150,7 +150,8 @@ struct MediaOpener {
             return try frames(bytes: nil, isLocal: false)
         }
         let bytes = try ProtocolBytes(
-            FFmpeg.load(), url: location, options: connection + settings, timeout: serverTimeout)
+            FFmpeg.load(), url: location, options: connection + settings, timeout: serverTimeout,
+            patience: options.patience)
         var opened = try open(bytes, isLocal: false, path: bytes.finalURL)
         opened.protocolOptions = bytes.usedOptions
         return opened
@@ -324,6 +325,8 @@ struct MediaOpener {
         demuxing.needsSubtitlesEarly = options.subtitles == .auto
         // Bytes have a timeout of their own.
         demuxing.timeout = isLocal || hasBytes ? .zero : serverTimeout
+        demuxing.patience = isLocal || hasBytes ? nil : options.patience
+        demuxing.gaps = options.gaps
         demuxing.isLocal = isLocal
         demuxing.startMicroseconds = options.start.count / 1000
         // RTMP does not say which tracks there are. One that has not come after three seconds is added when it does.

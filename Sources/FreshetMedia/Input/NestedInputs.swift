@@ -6,7 +6,7 @@ import Glibc
 /// Opens what a demuxer opens by itself, such as HLS playlists, keys and segments.
 ///
 /// libavformat does not pass the TLS options on to these, nor the headers for a local playlist, so they are added here.
-/// MPEG-TS segments of HLS are read through ``StablePIDs``.
+/// A request of HLS that fails is repeated, and its MPEG-TS segments are read through ``StablePIDs``.
 ///
 /// For a channel of the API, local files are checked here. FFmpeg's file protocol is on the context's blacklist at all
 /// other times, so a demuxer that bypasses the callback opens no file.
@@ -17,6 +17,16 @@ final class NestedInputs {
     /// Options for the HLS demuxer. It reuses a connection only if it has opened that itself.
     static var settings: NamedValues { [("http_persistent", "0"), ("http_multiple", "0")] }
 
+    /// The same, unless the user says otherwise. Since FFmpeg 6.0, it would end after a few missing segments.
+    static var defaults: NamedValues { [("max_reload", "1000")] }
+
+    /// The milliseconds before each repetition of a request. While the server keeps failing, there is only the first.
+    private static let waits: [Int64] = [250, 500, 1000, 2000]
+    /// A request has failed when its server is silent for so many microseconds.
+    private static let requestTimeout = "8000000"
+
+    /// Why the last request has failed for good.
+    private(set) var lastFailure: String?
     /// Why a file was refused. The HLS demuxer would skip it and go on.
     private(set) var refusal: StageError?
     private let ffmpeg: FFmpeg
@@ -24,7 +34,7 @@ final class NestedInputs {
     private let connection: NamedValues
     private let timeout: SilenceTimeout
     /// A copy of the context as it was made, for its own callbacks.
-    private let defaults: AVFormatContext
+    private let original: AVFormatContext
     private var segments: [IO: InputBridge] = [:]
     /// By playlist, which is known by where it keeps its open segment.
     private var tables: [UnsafeMutablePointer<IO?>: StablePIDs.Tables] = [:]
@@ -38,7 +48,7 @@ final class NestedInputs {
         self.connection = connection
         self.rule = rule
         self.timeout = timeout
-        defaults = context.pointee
+        original = context.pointee
         if rule.isConfined {
             _ = ffmpeg.calls.av_opt_set(context, "protocol_blacklist", "file,pipe,fd,unix", 0)
         }
@@ -74,18 +84,47 @@ final class NestedInputs {
             if refusal != nil { return Int32(CFFMPEG_EXIT) }
         }
         var own = OptionDictionary(ffmpeg)
-        let code = withUnsafeMutablePointer(to: &own.pointer) { own in
-            for (name, value) in connection { _ = ffmpeg.calls.av_dict_set(options ?? own, name, value, 0) }
-            return defaults.io_open(context, result, url, flags, options ?? own)
+        guard let result, let url, let format = context?.pointee.iformat,
+            strcmp(format.pointee.name, "hls") == 0
+        else {
+            return withUnsafeMutablePointer(to: &own.pointer) { own in
+                for (name, value) in connection {
+                    _ = ffmpeg.calls.av_dict_set(options ?? own, name, value, 0)
+                }
+                return original.io_open(context, result, url, flags, options ?? own)
+            }
         }
-        guard code >= 0, let result, let io = result.pointee, let url else { return code }
-        guard let format = context?.pointee.iformat, strcmp(format.pointee.name, "hls") == 0,
-            beginsWithSyncByte(io)
-        else { return code }
-        let bytes = ProtocolBytes(ffmpeg, owning: io, url: String(cString: url), timeout: timeout)
-        let known = tables[result] ?? StablePIDs.Tables()
-        tables[result] = known
-        let bridge = InputBridge(ffmpeg, StablePIDs(bytes, tables: known), timeout: timeout)
+        let location = String(cString: url)
+        let isRemote = location.trimmingPrefix("crypto+").hasPrefix("http")
+        let given = ffmpeg.entries(options?.pointee)
+        let settings = (isRemote ? [("rw_timeout", Self.requestTimeout)] : []) + given + connection
+        var waits = isRemote ? Self.waits.prefix(lastFailure == nil ? .max : 1) : []
+        let (code, io) = request(location, settings, of: context, waits: &waits)
+        result.pointee = io
+        guard let io else { return code }
+        let first = firstByte(of: io)
+        let isTransportStream = first == TSPacket.syncByte
+        // The demuxer asks a playlist's connection where it was redirected to. One may begin with a byte order mark.
+        guard isTransportStream || isRemote && first != UInt8(ascii: "#") && first != 0xEF else {
+            return code
+        }
+        let opened = ProtocolBytes(ffmpeg, owning: io, url: location, timeout: timeout)
+        var bytes: MediaBytes = opened
+        if isRemote {
+            bytes = SegmentBytes(opened, isTransportStream: isTransportStream) { [unowned self] in
+                lastFailure = "a segment is cut short"
+                guard let wait = waits.popFirst(), pause(wait) else { return nil }
+                return request(location, settings, of: context, waits: &waits).io.map {
+                    ProtocolBytes(ffmpeg, owning: $0, url: location, timeout: timeout)
+                }
+            }
+        }
+        if isTransportStream {
+            let known = tables[result] ?? StablePIDs.Tables()
+            tables[result] = known
+            bytes = StablePIDs(bytes, tables: known)
+        }
+        let bridge = InputBridge(ffmpeg, bytes, timeout: timeout)
         guard let wrapped = bridge.context else {
             result.pointee = nil
             return Int32(CFFMPEG_NO_MEMORY)
@@ -105,15 +144,41 @@ final class NestedInputs {
         return String(decoding: bytes.trimmingPrefix("file:".utf8), as: UTF8.self)
     }
 
-    private func beginsWithSyncByte(_ io: IO) -> Bool {
+    /// Opens `location` with `settings`, and tries again after each of `waits` while that fails.
+    private func request(
+        _ location: String, _ settings: NamedValues, of context: Context?, waits: inout ArraySlice<Int64>
+    )
+        -> (code: Int32, io: IO?)
+    {
+        while true {
+            var options = OptionDictionary(ffmpeg, settings)
+            var io: IO?
+            let code = original.io_open(context, &io, location, AVIO_FLAG_READ, &options.pointer)
+            lastFailure = code < 0 ? timeout.explain(code, ffmpeg) : nil
+            guard code < 0, code != Int32(CFFMPEG_EXIT), let wait = waits.popFirst(), pause(wait) else {
+                return (code, io)
+            }
+        }
+    }
+
+    /// Waits for `milliseconds`; false if the input is to end.
+    private func pause(_ milliseconds: Int64) -> Bool {
+        for _ in 0..<milliseconds / 50 {
+            if timeout.mustEnd() { return false }
+            usleep(50_000)
+        }
+        return true
+    }
+
+    private func firstByte(of io: IO) -> UInt8 {
         let first = ffmpeg.calls.avio_r8(io)
         // The byte is still in the buffer.
         _ = ffmpeg.calls.avio_seek(io, 0, SEEK_SET)
-        return first == Int32(TSPacket.syncByte)
+        return UInt8(truncatingIfNeeded: first)
     }
 
     private func close(_ context: Context?, _ io: IO?) -> Int32 {
         if let io, segments.removeValue(forKey: io) != nil { return 0 }
-        return defaults.io_close2(context, io)
+        return original.io_close2(context, io)
     }
 }

@@ -13,9 +13,10 @@ final class ProtocolBytes: MediaBytes {
 
     /// Connects to `url`.
     convenience init(
-        _ ffmpeg: FFmpeg, url: String, options: NamedValues, timeout duration: Nanoseconds
+        _ ffmpeg: FFmpeg, url: String, options: NamedValues, timeout duration: Nanoseconds,
+        patience: ConnectionPatience? = nil
     ) throws(StageError) {
-        let timeout = SilenceTimeout(duration)
+        let timeout = SilenceTimeout(duration, patience: patience)
         var callback = timeout.callback
         // A web server closes a connection that is read at playback speed; FFmpeg then requests the rest. It does so
         // only where the length is known: a stream without one would restart.
@@ -27,6 +28,7 @@ final class ProtocolBytes: MediaBytes {
         guard code >= 0, let io else {
             throw .failure("cannot open \(url): \(timeout.explain(code, ffmpeg))")
         }
+        timeout.noteConnection(to: url)
         self.init(ffmpeg, owning: io, url: url, timeout: timeout)
         usedOptions = dictionary.taken(of: options)
     }

@@ -118,10 +118,7 @@ final class StablePIDs: MediaBytes {
         guard packet.flags.contains(.startsUnit), let header = PESHeader(parsing: payload.bytes) else {
             return true
         }
-        // AC-3 has no stream ID of its own.
-        let isPlayed =
-            header.isVideo || header.isAudio
-            || payload.dropFirst(header.headerByteCount).starts(with: [0x0B, 0x77])
+        let isPlayed = header.isPlayed(in: packet, bytes: bytes.bytes)
         tables.unidentified[packet.pid] = isPlayed
         return !isPlayed
     }

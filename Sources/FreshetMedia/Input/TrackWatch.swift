@@ -71,6 +71,12 @@ package final class TrackWatch {
         lastArrival = now
     }
 
+    /// True when video has come on this connection, and no audio.
+    package var isVideoAlone: Bool {
+        tracks.contains { $0.name == "video" && $0.frameCount > 0 }
+            && !tracks.contains { $0.name == "audio" && $0.frameCount > 0 }
+    }
+
     /// Says, once for a connection, which track has stopped; `nil` when none has.
     package func takeStop() -> String? {
         let stopped = tracks.firstIndex {

@@ -162,6 +162,9 @@ final class TransportStreamSource {
             hasReportedDamage = true
             context.report(.notice(damage(isTail: isAtEnd && end - start < size)))
         }
+        if isFirstPass, isAtEnd, end - start < size, buffer[start] == TSPacket.syncByte {
+            context.gaps?.report(.cut, before: .distantFuture)
+        }
         context.counters.add(.malformed)
         for count in 1..<max(2, limit) {
             let offset = start + count

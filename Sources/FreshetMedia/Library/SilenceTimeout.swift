@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 import Glibc
 
 /// Ends a wait for a source that has been silent for too long. A call that takes long while data comes, such as
@@ -15,13 +16,30 @@ final class SilenceTimeout {
     var onFirstPoll: (() -> Void)?
     /// The log of the SRT connection that this thread is opening.
     private let srtLog = SRTLog.ofThisThread.last
-    private let timeout: Nanoseconds
+    private var timeout: Nanoseconds
     private var deadline: Int64 = 0
     private var seenByteCount: Int64 = 0
+    private let patience: ConnectionPatience?
+    /// The server that FFmpeg has connected to by TCP, until keepalive is turned on.
+    private var server: cffmpeg_peer?
+    /// True when the protocol itself notices that its peer is gone.
+    private var noticesDeath = false
 
-    /// A timeout after `timeout` of silence; zero is never.
-    init(_ timeout: Nanoseconds) {
-        self.timeout = timeout
+    /// A timeout after `timeout` of silence; zero is never. `patience` replaces it.
+    init(_ timeout: Nanoseconds, patience: ConnectionPatience? = nil) {
+        self.timeout = patience.map { $0.awaitsCaller ? .zero : ConnectionPatience.timeout } ?? timeout
+        self.patience = patience
+        if patience != nil { _ = cffmpeg_take_peer() }
+        restart()
+    }
+
+    /// This thread has opened `url`.
+    func noteConnection(to url: String) {
+        guard let patience else { return }
+        noticesDeath = url.hasPrefix("srt:")
+        if noticesDeath, patience.awaitsCaller { return }
+        timeout = ConnectionPatience.timeout
+        server = cffmpeg_take_peer()
         restart()
     }
 
@@ -56,13 +74,26 @@ final class SilenceTimeout {
             }, opaque: Unmanaged.passUnretained(self).toOpaque())
     }
 
-    private func mustEnd() -> Bool {
+    /// True when a wait is to be given up.
+    func mustEnd() -> Bool {
         onFirstPoll.take()?()
         if MediaInterrupt.isRequested || hasExpired || srtLog?.endsWait == true { return true }
         if timeout.count == 0 { return false }
         if takeProgress() { restart() }
-        hasExpired = isOver
+        hasExpired = patience?.isVideoAlone == true ? hasStoodStillForTooLong() : isOver
         return hasExpired
+    }
+
+    private func hasStoodStillForTooLong() -> Bool {
+        let silence = Nanoseconds(SilenceTimeout.now() - deadline) + timeout
+        if silence >= ConnectionPatience.probeDelay, var server = server.take() {
+            let seconds = (timeout - ConnectionPatience.probeDelay).count / 1_000_000_000
+            noticesDeath = noticesDeath || cffmpeg_keep_alive(&server, Int32(seconds))
+        }
+        guard noticesDeath else { return isOver }
+        guard silence >= StillPause.liveTimeout else { return false }
+        timeout = StillPause.liveTimeout
+        return true
     }
 
     /// True when the watched input has read a packet or bytes since the last call.

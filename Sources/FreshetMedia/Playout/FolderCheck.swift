@@ -6,13 +6,16 @@ package enum FolderCheck {
     package static func isFolder(_ path: String) -> Bool { FolderListing.isFolder(path) }
 
     /// Calls `show` with a line for each file of the folder at `path` that plays, and for what is left out, in their order.
-    /// Returns how many files play.
-    package static func run(_ path: String, show: (String) -> Void) throws(StageError) -> Int {
+    /// Returns how many files play, beside those that are `skipped`.
+    package static func run(_ path: String, skipping skipped: Set<String> = [], show: (String) -> Void)
+        throws(StageError) -> Int
+    {
         var options = MediaInput.Options(location: path)
         options.namedFileLimit = .max
         options.subtitles = .auto
         let opener = try InputOpener(options)
         let walk = PlaylistWalk([.init(location: path)], name: path, start: 0, opener: opener)
+        walk.skippedPaths = skipped
         var count = 0
         while true {
             let entry = try walk.nextEntry()

@@ -25,6 +25,7 @@ struct FolderListing {
             let reason = FolderRules.reason(toLeaveOut: name, isAlbum: isAlbum) {
                 FolderListing.isFolder(location)
             }
+            if FolderListing.describesRecording(location) { continue }
             if let reason {
                 leftOut[reason, default: []].append(name)
             } else {
@@ -33,8 +34,13 @@ struct FolderListing {
         }
     }
 
+    /// True for a sidecar or an index. They belong to the media beside them.
+    static func describesRecording(_ path: String) -> Bool {
+        Sidecar.isSidecar(path) || !FolderRules.isNamedLikeMedia(path) && IndexFormat(path: path).isWritten
+    }
+
     /// The names in the folder at `path`, in any order.
-    static func names(in path: String) throws(StageError) -> [String] {
+    static func names(in path: String, limit: Int = Playlist.memberLimit) throws(StageError) -> [String] {
         guard let folder = opendir(path) else {
             throw .failure("cannot open \(path): \(FileBytes.errorText())")
         }
@@ -45,8 +51,8 @@ struct FolderListing {
                 String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
             }
             if name == "." || name == ".." { continue }
-            guard names.count < Playlist.memberLimit else {
-                throw .failure("\(path) has more than \(Playlist.memberLimit) members")
+            guard names.count < limit else {
+                throw .failure("\(path) has more than \(limit) members")
             }
             names.append(name)
         }

@@ -45,6 +45,8 @@ final class PlaylistWalk {
     let name: String
     /// The segments that the current entry has gone on into, until they are taken.
     var joinedSegments: ArraySlice<PlayingEntry> = []
+    /// Members that are passed over without a word.
+    var skippedPaths: Set<String> = []
     private let opener: InputOpener
     private let roots: [Playlist.Member]
     private var levels: [Level]
@@ -91,7 +93,8 @@ final class PlaylistWalk {
             current = member
             currentPreview = nil
             counts.all += 1
-            guard isPlayable(member, mayWait: !opener.isRepeating) else { continue }
+            guard !skippedPaths.contains(member.location), isPlayable(member, mayWait: !opener.isRepeating)
+            else { continue }
             do throws(StageError) {
                 if let entry = try open(member) { return entry }
             } catch { try noteFailure(error, isAtOpening: true) }
@@ -111,6 +114,7 @@ final class PlaylistWalk {
             if let version, error.kind == .failure {
                 rejected.remember(Rejection(version: version, notice: notice), for: current.location)
             }
+            if FolderRules.isNamedLikeMedia(current.location) { reportGap() }
             return opener.report(notice)
         }
         // The only input's failure is that of the command. A loop waits, unless its file has never played.
@@ -119,7 +123,13 @@ final class PlaylistWalk {
             throw error
         }
         counts.failed += 1
+        reportGap()
         opener.report("\(error.message); skipped")
+    }
+
+    /// A recording lacks the current entry, or its rest.
+    private func reportGap() {
+        opener.options.gaps?.report(.cut, before: Instant(nanoseconds: SilenceTimeout.now()), length: .zero)
     }
 
     /// True while the only input plays, and is no list.
@@ -161,6 +171,7 @@ final class PlaylistWalk {
         let isFinished = mayWait ? FileActivity.awaitFinish(of: path) : FileActivity(path: path) == .finished
         if isFinished, !FolderListing.hasPartialName(path) { return true }
         opener.report("\(path) is still being written; left out")
+        if member.location == current?.location, FolderRules.isNamedLikeMedia(path) { reportGap() }
         return false
     }
 

@@ -12,6 +12,7 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
     private let storage: UnsafeMutableRawBufferPointer
     private var head = 0
     private var count = 0
+    private var totalCount: Int64 = 0
     private var isClosed = false
     private var isClosedEarly = false
     private var isAbandoned = false
@@ -41,6 +42,7 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
         copy(bytes, first, taken - first, to: 0)
         if count == 0 && taken > 0 { announce() }
         count += taken
+        totalCount += Int64(taken)
         return taken
     }
 
@@ -82,6 +84,10 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
         defer { condition.unlock() }
         return isAbandoned
     }
+
+    /// How many bytes were put in, and how many of those are out again.
+    var writtenCount: Int64 { condition.withLock { totalCount } }
+    var readCount: Int64 { condition.withLock { totalCount - Int64(count) } }
 
     /// True when the writer has given everything.
     var hasNoWriter: Bool { condition.withLock { isClosed } }

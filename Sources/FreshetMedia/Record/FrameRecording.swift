@@ -43,6 +43,8 @@ final class FrameRecording: FrameWriter {
     private var parts: [MuxedFile] = []
     /// The last format that the newest file could carry, once there is one that it cannot.
     private var outdated: MediaFormat?
+    /// The first file, also after an outage, until its time of day is known.
+    private weak var unsettled: MuxedFile?
     private var tracks: [Track] = []
     /// The recording's first decoding time.
     private var first: Int64?
@@ -73,15 +75,27 @@ final class FrameRecording: FrameWriter {
         if now - lastFlush >= GatheredWriter.interval.count {
             lastFlush = now
             for part in parts { part.muxer.flush() }
+            backdateFirstFile()
         }
-        if isComplete { board.markComplete() }
+        if isComplete {
+            disk.ledger.close()
+            board.markComplete()
+        }
         return !isComplete
     }
 
     /// Completes the files. A later frame begins the next one.
     override func finish() throws(StageError) {
+        backdateFirstFile()
         while !parts.isEmpty { try completeOldest() }
         outdated = nil
+    }
+
+    /// The first frames wait until the stream is probed, and for a keyframe.
+    private func backdateFirstFile() {
+        guard let part = unsettled else { return }
+        disk.backdate(part.file, played: part.end - part.start)
+        if parts.count > 1 || part.end - part.start > FrameRecording.stopTimeout { unsettled = nil }
     }
 
     private func begin(_ next: MediaFormat) throws(StageError) {
@@ -108,6 +122,7 @@ final class FrameRecording: FrameWriter {
         }
         tracks[track].latest = decode
         guard isDecodable(sample) else { return }
+        if let newest = parts.last { disk.enterGaps(in: newest.file, at: newest.end - newest.start) }
         let excess = decode - (first ?? decode) - options.durationMicroseconds
         if options.durationMicroseconds > 0, excess >= 0 {
             // Tracks that are behind still have frames for the time before.
@@ -266,11 +281,13 @@ final class FrameRecording: FrameWriter {
     private func open(at start: Int64, _ muxing: MediaMuxer.Options, reason: String?)
         throws(StageError) -> MuxedFile
     {
-        let file = disk.makeFile(reason: reason)
+        let file = disk.makeFile(after: parts.last.map { start - $0.start }, reason: reason)
+        disk.enterGaps(in: file, at: 0)
         var muxing = muxing
         if options.container.isHybrid, file.canSeek { muxing.settings = MediaContainer.hybridSettings }
         _ = alignment?.hasPassed()
         let part = try MuxedFile(ffmpeg, format, in: file, muxing, start: start)
+        if parts.isEmpty { unsettled = part }
         parts.append(part)
         return part
     }

@@ -20,6 +20,9 @@ final class KeyframeStart: FrameWriter {
     private static let pictureTimeout: Int64 = 1_000_000
     private static let keyframeTimeout = StreamCutter.keyframeTimeoutMicroseconds
 
+    /// Gets the microseconds of pictures that are left out when a recording goes on after an outage.
+    var onLoss: (Int64) -> Void = { _ in }
+    private var hasFinished = false
     private let output: FrameWriter
     private let earlyAudio: EarlyAudio
     private var format = MediaFormat([], .init())
@@ -64,6 +67,7 @@ final class KeyframeStart: FrameWriter {
         }
         held = []
         joined = nil
+        hasFinished = true
         try output.finish()
     }
 
@@ -91,6 +95,7 @@ final class KeyframeStart: FrameWriter {
 
     private func begin(at keyframe: TrackFrame) throws(StageError) -> Bool {
         let missed = keyframe.time - (firstTimes[keyframe.stream] ?? keyframe.time)
+        if hasFinished { onLoss(missed) }
         let tenths = max(1, (missed + 50_000) / 100_000)
         let subject = earlyAudio == .leftOut ? "recording" : "video"
         var notice =

@@ -15,6 +15,8 @@ struct OutageTimer {
     /// After a stall of this thread, packets that have waited for it arrive within this time.
     private static let confirmationInterval = Nanoseconds.milliseconds(500)
 
+    /// True while the silence may be a still screen, which is waited for longer.
+    var mayStandStill = false
     private let segment: Nanoseconds
     private var segmentDeadline = Instant.zero
     /// When what has arrived would have been played; `nil` before the first packet and during an outage.
@@ -30,6 +32,7 @@ struct OutageTimer {
     /// When ``hasExpired(now:)`` is to be called.
     var deadline: Instant? {
         guard let playedUntil else { return nil }
+        if mayStandStill { return confirmationDeadline ?? playedUntil + StillPause.liveTimeout }
         let due = max(segmentDeadline, playedUntil + OutageTimer.shortTimeout)
         return confirmationDeadline ?? min(due, playedUntil + OutageTimer.longTimeout)
     }

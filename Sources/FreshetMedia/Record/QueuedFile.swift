@@ -49,6 +49,8 @@ final class QueuedFile: MuxedBytes {
     }
 
     let target: Target
+    /// Its time of day and its gaps so far.
+    var mark: RecordMark
     private let disk: RecordingDisk
     private let isSeekable: Bool
     // Unchecked exclusivity: one thread writes a file.
@@ -60,7 +62,8 @@ final class QueuedFile: MuxedBytes {
     /// The changes to its header that wait until all else is on the disk.
     private(set) var rewrites: [(position: Int64, bytes: [UInt8])] = []
 
-    init(on disk: RecordingDisk, canSeek: Bool, sidecar: SidecarWriter?) {
+    init(on disk: RecordingDisk, canSeek: Bool, mark: RecordMark, sidecar: SidecarWriter?) {
+        self.mark = mark
         target = Target(sidecar: sidecar)
         self.disk = disk
         isSeekable = canSeek

@@ -7,13 +7,30 @@ package struct RecordedFile: Sendable, Equatable {
     /// Its size.
     package let byteCount: Int64
     /// How long it plays.
-    package let duration: Nanoseconds
+    package var duration: Nanoseconds
+    /// When it begins, in Unix milliseconds; `nil` for an input that was not live.
+    package var time: Int64?
+    /// What it lacks, also before its beginning.
+    package var gaps: [RecordingGap] = []
+    /// False where nobody has noted its gaps, as in releases up to 0.6.0.
+    var hasRecord = false
+
+    var milliseconds: Int64 { (duration.count + 500_000) / 1_000_000 }
+    /// When it ends.
+    var endTime: Int64? { gaps.time(at: milliseconds, inFileFrom: time) }
 
     /// Its path, duration and size, for a person.
     var summary: String {
         let seconds = (duration.count + 500_000_000) / 1_000_000_000
         let time = seconds < 600 ? "\(seconds) s" : "\((seconds + 30) / 60) min"
         return "\(path), \(time), \(RecordedFile.sizeText(byteCount))"
+    }
+
+    /// A sentence on its gaps; `nil` if it has none.
+    package var gapSummary: String? {
+        var tally = GapTally()
+        for gap in gaps { tally.add(gap) }
+        return tally.count == 0 ? nil : tally.verdict(on: path, namesLast: true)
     }
 
     /// A size, for a person.

@@ -7,7 +7,7 @@ import Glibc
 ///
 /// A transport stream into `.ts` is written byte for byte, without FFmpeg. Into any other container it is
 /// remuxed; samples are muxed directly. A track that the container cannot carry is re-encoded.
-/// Every file can be read up to its last half second, whatever ends the process: MP4 and QuickTime are written in fragments.
+/// Every file can be read up to its last half second, whatever ends the process, so MP4 and QuickTime have fragments.
 public final class Recorder {
     /// What to record to.
     public struct Options: Sendable {
@@ -43,6 +43,8 @@ public final class Recorder {
         /// Gets each file when it is complete and on the disk, on any thread. Without it, a status line names the file.
         package var onComplete: (@Sendable (RecordedFile) -> Void)?
 
+        /// Gets the gaps of a channel's recording.
+        package var gapHistory: GapHistory?
         /// Is called after each write to a file, on any thread.
         package var onWrite: (@Sendable () -> Void)?
 
@@ -70,6 +72,8 @@ public final class Recorder {
         case remux(RemuxWorker, FrameWriter)
         /// An outage has ended the worker. The next packet starts another.
         case interruptedRemux(FrameWriter)
+
+        var pipe: BytePipe? { if case .remux(let worker, _) = self { worker.pipe } else { nil } }
     }
 
     /// How often the notices of the disk's threads are fetched while no packet comes.
@@ -82,6 +86,7 @@ public final class Recorder {
     private let board = NoticeBoard()
     private let files: RecordingFiles
     private let catalog: RecordingCatalog
+    private let gaps: GapWatch
     // Unchecked exclusivity: touched by the stage's own thread only.
     @exclusivity(unchecked) private var mode = Mode.undecided
     @exclusivity(unchecked) private var selection: SampleSelection
@@ -93,11 +98,20 @@ public final class Recorder {
     /// Set for a segmented recording of frames or of a transport stream. Other bytes cannot be cut.
     @exclusivity(unchecked) private var outage: OutageTimer?
     @exclusivity(unchecked) private var lastArrival = Instant.zero
+    /// An outage has ended the last file.
+    @exclusivity(unchecked) private var isInterrupted = false
+    /// The first packet of the input has been looked at, and waits for the worker.
+    @exclusivity(unchecked) private var isFirstSeen = false
+    /// The clock has ended the recording before the stream has reached its duration.
+    private var isOverdue = false
+    /// The first of the complete files, and how many there are.
+    private var written: (path: String, count: Int)?
 
     /// A recorder that has written nothing. Fails when `format=` is unknown, or a file may not be written.
     public init(_ options: Options) throws(StageError) {
         self.options = options
         selection = SampleSelection(options.streams)
+        gaps = GapWatch(history: options.gapHistory)
         container = try Recorder.container(options)
         files = try RecordingFiles(options) { [board] in board.post([$0]) }
         catalog = try RecordingCatalog(options, isExact: files.isExact) { [board] in board.post([$0]) }
@@ -105,6 +119,7 @@ public final class Recorder {
             onComplete?(file)
             board.post(file)
         }
+        if let onComplete = options.onComplete { catalog.onRecovered = onComplete }
         if options.duration > .zero {
             // A channel would only start again.
             durationTimer = DurationTimer(duration: options.duration, waitsForStream: options.keepsExisting)
@@ -146,15 +161,21 @@ public final class Recorder {
         try files.checkSpace()
     }
 
+    /// The pipeline has run without it until now.
+    package func skipEarlierGaps(of gaps: StreamGaps?) { self.gaps.skipReports(of: gaps) }
+
     private func openDisk() throws(StageError) -> RecordingDisk {
         if let disk { return disk }
-        let opened = try RecordingDisk(files, catalog) { [board] in board.post([$0]) }
+        let opened = try RecordingDisk(files, catalog, ledger: gaps.ledger) { [board] in board.post([$0]) }
         disk = opened
         return opened
     }
 
     /// Takes packets of `input`; leaves what it has no space for.
     public func take(_ input: inout PacketBatch, context: inout StageContext) throws(StageError) {
+        if !input.isEmpty, !isComplete {
+            gaps.begin(with: input[0], followsOutage: exchange(&isInterrupted, with: false), context: context)
+        }
         if case .stream(let recording) = mode { take(&input, to: recording, context: &context) }
         while var packet = input.popFirst() {
             if isComplete { continue }
@@ -162,23 +183,30 @@ public final class Recorder {
                 try decide(packet)
                 durationTimer?.begin(now: context.now)
             }
-            if case .interruptedRemux(let writer) = mode { try remux(to: writer, isTransportStream: true) }
+            if case .interruptedRemux(let writer) = mode {
+                gaps.noteNewDemuxer()
+                try remux(to: writer, isTransportStream: true)
+            }
             let byteCount = packet.byteCount
             outage?.note(packet, now: context.now)
             switch mode {
             case .undecided, .interruptedRemux:
                 break
             case .stream(let recording):
+                gaps.take(packet)
                 recording.write(packet, now: context.now)
                 isComplete = recording.isComplete
             case .frames(let writer, let ffmpeg):
                 if let event = FrameEvent.take(from: &packet, ffmpeg),
                     let kept = try selection.apply(to: event, ffmpeg)
                 {
+                    gaps.take(kept, arrival: packet.info.arrival)
                     isComplete = try !writer.take(kept)
                 }
             case .remux(let worker, _):
+                if !exchange(&isFirstSeen, with: false) { gaps.take(packet, pipe: worker.pipe) }
                 if try !worker.write(&packet, waiting: 20) {
+                    isFirstSeen = true
                     context.counters.add(.bytesIn, byteCount - packet.byteCount)
                     input.prepend(packet)
                     report(context: &context)
@@ -198,6 +226,7 @@ public final class Recorder {
     ) {
         while !isComplete, let packet = input.popFirst() {
             outage?.note(packet, now: context.now)
+            gaps.take(packet)
             recording.write(packet, now: context.now)
             isComplete = recording.isComplete
             context.counters.add(.packetsIn)
@@ -219,6 +248,7 @@ public final class Recorder {
     /// Completes the segment, as at an outage. A later packet begins the next one.
     package func interrupt() throws(StageError) {
         while try !completeFiles() {}
+        isInterrupted = true
         if case .remux(_, let writer) = mode { mode = .interruptedRemux(writer) }
     }
 
@@ -227,11 +257,27 @@ public final class Recorder {
         defer { report(context: &context) }
         outage = nil
         let isCutShort = context.isStopping && context.now - lastArrival < Recorder.pauseInterval
-        guard try completeFiles(isCutShort: isCutShort), hasDiskCaughtUp else { return false }
+        gaps.finish(isOverdue: isOverdue, pipe: mode.pipe, context: context)
+        guard try completeFiles(isCutShort: isCutShort) else { return false }
+        disk?.enterLastGaps()
+        guard hasDiskCaughtUp else { return false }
         try disk?.check()
         if case .undecided = mode { throw .failure("nothing came: \(options.path) was not written") }
         guard disk?.hasBegun == true else { throw .failure("no frame came: \(options.path) was not written") }
+        report(context: &context)
+        if !options.keepsExisting, let verdict = verdict(context.gaps) { context.gaps?.add(verdict) }
         return true
+    }
+
+    private func verdict(_ stream: StreamGaps?) -> StreamGaps.Verdict? {
+        guard let (path, count) = written else { return nil }
+        let tally = gaps.ledger.tally
+        let name = count == 1 ? path : "the recording in \(count) files from \(path) on"
+        let line =
+            tally.count == 0 && stream?.mayLackBeginning == true
+            ? "\(name) may lack its beginning; nothing else is missing"
+            : tally.verdict(on: name, namesLast: count == 1 || tally.recent.last?.time != nil)
+        return StreamGaps.Verdict(line: line, isWhole: tally.count == 0)
     }
 
     /// True when the disk has done all that it was given, after waiting a little for that.
@@ -253,14 +299,17 @@ public final class Recorder {
         for file in board.takeFiles() {
             if options.onComplete == nil { context.reportStatus(["wrote \(file.summary)"]) }
             outage?.beginSegment(now: context.now)
+            written = (written?.path ?? file.path, (written?.count ?? 0) + 1)
         }
         reportDeadline = context.now + Recorder.reportInterval
+        // A file of MPEG-TS keeps the times of the stream, but any other would lose the pause at its end.
+        if case .stream = mode {} else { outage?.mayStandStill = gaps.mayStandStill(context.gaps) }
         let packetCount = context.counters[.packetsIn]
         if durationTimer?.hasExpired(
             packetCount: packetCount, progress: disk?.progress ?? 0, now: context.now) == true,
             !isComplete
         {
-            isComplete = true
+            (isComplete, isOverdue) = (true, true)
             board.post(["the duration is over by the clock, and the stream brings no more"])
         }
         let (notices, isWorkComplete) = board.take()
@@ -316,6 +365,7 @@ public final class Recorder {
             FFmpeg.load(), name: "the stream", isTransportStream: isTransportStream, streams: options.streams,
             writer: writer, board: outage == nil ? nil : board)
         mode = .remux(worker, writer)
+        gaps.noteRemuxing()
     }
 
     private func writer(_ ffmpeg: FFmpeg, to disk: RecordingDisk) -> FrameWriter {
@@ -327,6 +377,9 @@ public final class Recorder {
         let transcoder = Transcoder(options.transcoding, for: container, into: recording)
         if container.isAudioOnly { return transcoder }
         let audio: KeyframeStart.EarlyAudio = container.isMP4 ? .keptUnderKeyframe : .kept
-        return KeyframeStart(into: transcoder, earlyAudio: options.duration > .zero ? .leftOut : audio)
+        let start = KeyframeStart(into: transcoder, earlyAudio: options.duration > .zero ? .leftOut : audio)
+        let ledger = gaps.ledger
+        start.onLoss = { ledger.add(.init(cause: .outage, length: $0), behind: nil) }
+        return start
     }
 }

@@ -8,6 +8,8 @@ import Glibc
 final class RecordingCatalog {
     /// Gets each file when it is complete and listed.
     var onComplete: (RecordedFile) -> Void = { _ in }
+    /// Gets each file of an earlier run that is listed only now.
+    var onRecovered: (RecordedFile) -> Void = { _ in }
     private let options: Recorder.Options
     private let earlier: EarlierFiles
     private let reservation: OutputReservation?
@@ -16,6 +18,10 @@ final class RecordingCatalog {
     private var retention: RecordingRetention?
     /// The index of the channel's former name, while that channel still writes it.
     private var awaitedIndex: String?
+    /// The last file of an earlier run, or of this one.
+    private var last: RecordedFile?
+    /// The time since that earlier run, until the first file is listed.
+    private var restart: RecordingGap?
     private var clockOffset = RecordingClock.read().offset
 
     /// Reserves the index, and changes nothing on disk. It is appended to, unless the recording `isExact` and its policy
@@ -39,7 +45,7 @@ final class RecordingCatalog {
     }
 
     /// The last file that the index listed when it was opened, as the recording would call it now.
-    var lastEarlierFile: String? { index?.lastEarlierFile.map(earlier.folder.respell) }
+    var lastEarlierFile: String? { index?.lastEarlierFile.map { earlier.folder.respell($0.path) } }
 
     /// The mark of a new file, but for its time; `nil` unless the index is appended to, or there are limits.
     var mark: SegmentMark? {
@@ -59,13 +65,14 @@ final class RecordingCatalog {
 
     /// Takes stock of what earlier runs have left. It must be called before the first file is added.
     func recover() {
-        // Without an index, the limits are those of a ``RewindRetention``.
-        let hasRetention = options.retention.isSet && reservation != nil
+        guard let index, let mark else { return }
+        let hasRetention = options.retention.isSet
+        // Only retention needs every row. A file that is listed says so in its mark.
         var listed = hasRetention ? earlier.listed(report: report) : []
-        if let index, let mark, hasRetention || index.lastEarlierFile == nil {
-            if hasRetention { SegmentMark.migrateNote(of: options.indexPath, in: earlier.folder, like: mark) }
-            listed += listMarkedFiles(beside: listed, in: index)
-        }
+        last = index.lastEarlierFile
+        last?.path = lastEarlierFile ?? ""
+        SegmentMark.migrateNote(of: options.indexPath, in: earlier.folder, like: mark)
+        listed += listMarkedFiles(beside: hasRetention ? listed : [last].compactMap { $0 }, in: index)
         if hasRetention { beginRetention(listed: listed) }
     }
 
@@ -80,19 +87,39 @@ final class RecordingCatalog {
         applyRetention()
     }
 
-    /// A file is begun.
-    func begin() throws(StageError) {
+    /// The first file is begun, at the Unix milliseconds `time` if the input is live.
+    func begin(at time: Int64?) throws(StageError) {
         try open(includingPipes: true)
         try index?.begin()
+        // Rows of 0.6.0 and before have no time.
+        let end =
+            options.gapHistory?[endOf: options.path] ?? last.flatMap { $0.endTime ?? $0.modificationTime }
+        guard let time, let end else { return }
+        let gap = RecordingGap(cause: .restart, time: min(end, time), length: max(0, time - end))
+        options.gapHistory?.add(gap)
+        restart = gap
     }
 
-    /// Lists a complete file, once it is on the disk.
-    func add(_ file: FileOutput, startMicroseconds: Int64, durationMicroseconds: Int64) throws(StageError) {
+    /// Gives the last file the gaps of `mark`, which has more of them now.
+    func amendLast(by mark: RecordMark) {
+        if let last, last.modificationTime != nil { mark.write(to: last.path) }
+    }
+
+    /// Lists a complete file that has this `record`, once it is on the disk.
+    func add(
+        _ file: FileOutput, mark record: RecordMark, startMicroseconds: Int64, durationMicroseconds: Int64
+    )
+        throws(StageError)
+    {
         let time = WallClock.milliseconds
+        record.write(to: file.descriptorPath)
         try file.sync()
         if options.segment > .zero { FileTime.correct(file.path, to: time) }
-        let complete = RecordedFile(
-            path: file.path, byteCount: file.byteCount, duration: .microseconds(durationMicroseconds))
+        var complete = record.file(
+            at: file.path, byteCount: file.byteCount, duration: .microseconds(durationMicroseconds))
+        if let restart = restart.take() { complete.gaps.insert(restart, at: 0) }
+        last = complete
+        options.gapHistory?[endOf: options.path] = complete.endTime
         try index?.add(complete, startMicroseconds: startMicroseconds)
         if mark != nil { markListed(complete) }
         if reservation == nil { options.fileRule.noteUnlisted(complete, of: options.path) }
@@ -127,11 +154,15 @@ final class RecordingCatalog {
         mark?.write(to: file.path)
     }
 
-    /// Lists the files of an index that was deleted. With retention, also lists those that were cut short, once they are
-    /// whole. A row that the user has removed stays removed. Returns the files for retention.
+    /// Lists the files of an index that was deleted. Also lists those that were cut short, once they end with a
+    /// whole frame. A row that the user has removed stays removed. Returns the files for retention.
     private func listMarkedFiles(beside listed: [RecordedFile], in index: RecordingIndex) -> [RecordedFile] {
+        let written = last?.modificationTime ?? 0
         let found = earlier.marked(beside: listed).filter {
-            $0.mark.milliseconds == nil ? options.retention.isSet : index.lastEarlierFile == nil
+            guard index.lastEarlierFile != nil else { return true }
+            // Only retention has a use for a file that is older than the last row.
+            return $0.mark.milliseconds == nil
+                && (options.retention.isSet || $0.file.modificationTime ?? 0 >= written)
         }
         var unplayable: [RecordedFile] = []
         var files: [RecordedFile] = []
@@ -139,16 +170,8 @@ final class RecordingCatalog {
         for (file, mark) in found {
             if mark.milliseconds != nil {
                 files.append(file)
-            } else if CutShortFile(path: file.path)?.makeWhole() == true,
-                let size = stat.of(file.path)?.st_size
-            {
-                let start = Int64(mark.startSeconds) * 1000
-                if stat.of(file.path)?.modificationMilliseconds ?? start < start {
-                    FileTime.set(start, of: file.path)
-                }
-                Folder.sync(above: RealPath.of(file.path))
-                cutShort.append(
-                    RecordedFile(path: file.path, byteCount: Int64(size), duration: file.duration))
+            } else if let repaired = repair(file, begunAt: Int64(mark.startSeconds) * 1000) {
+                cutShort.append(repaired)
                 files += cutShort.suffix(1)
             } else {
                 report(
@@ -162,8 +185,10 @@ final class RecordingCatalog {
             report("\(files[0].path) is from an earlier run, and cannot be listed: \(error.message)")
             return unplayable + files
         }
+        last = files.last
         for file in cutShort {
             markListed(file)
+            onRecovered(file)
             report("\(file.path) was cut short in an earlier run, and is now listed in the index")
         }
         if files.count > cutShort.count {
@@ -171,6 +196,33 @@ final class RecordingCatalog {
             report("\(options.indexPath) was missing or empty, and has been made again from \(amount)")
         }
         return unplayable + files
+    }
+
+    /// Cuts `file` back to its last whole frame; `nil` if it has none. It was begun at the Unix milliseconds `start`.
+    private func repair(_ file: RecordedFile, begunAt start: Int64) -> RecordedFile? {
+        var record = RecordMark(of: file.path, byteCount: file.byteCount)
+        let modified = file.modificationTime ?? start
+        guard CutShortFile(path: file.path)?.makeWhole() == true, let status = stat.of(file.path) else {
+            return nil
+        }
+        // The recording ends with the last write, and not with this repair.
+        FileTime.set(max(start, modified), of: file.path)
+        Folder.sync(above: RealPath.of(file.path))
+        // Reading a large file would hold up the syncs of this run.
+        let scanned = record?.end == nil && status.st_size < 1 << 30 ? try? FileScan().read(file.path) : nil
+        let duration = record?.end?.duration ?? scanned?.milliseconds ?? file.milliseconds
+        var repaired = RecordedFile(
+            path: file.path, byteCount: Int64(status.st_size), duration: .milliseconds(duration),
+            time: record?.time,
+            gaps: record?.gaps ?? scanned?.gaps ?? [], hasRecord: true)
+        if record?.end == nil {
+            repaired.gaps.append(
+                RecordingGap(cause: .cut, time: repaired.endTime, from: duration, to: duration))
+        }
+        record?.gaps = repaired.gaps
+        record?.end = (repaired.byteCount, duration)
+        record?.write(to: file.path)
+        return repaired
     }
 }
 

@@ -48,6 +48,9 @@ final class RecordingDisk {
 
     /// The wall-clock time of the next file's first packet, where that file is made later.
     var nextSeconds: Int?
+    let ledger: GapLedger
+    /// The mark of the newest file, as it was last saved.
+    private var newestMark: RecordMark?
     private let files: RecordingFiles
     private let catalog: RecordingCatalog
     private let report: (String) -> Void
@@ -60,7 +63,10 @@ final class RecordingDisk {
     private let traits = Traits()
 
     /// Opens the reserved files, takes stock of earlier ones, and starts the threads.
-    init(_ files: RecordingFiles, _ catalog: RecordingCatalog, report: @escaping (String) -> Void)
+    init(
+        _ files: RecordingFiles, _ catalog: RecordingCatalog, ledger: GapLedger,
+        report: @escaping (String) -> Void
+    )
         throws(StageError)
     {
         try files.open(includingPipes: false)
@@ -68,6 +74,7 @@ final class RecordingDisk {
         files.continueNumbers(after: catalog.lastEarlierFile)
         files.mark = catalog.mark
         self.files = files
+        self.ledger = ledger
         self.catalog = catalog
         self.report = report
         let writes = try DiskQueue(
@@ -111,14 +118,21 @@ final class RecordingDisk {
         writes.isDone(waiting: timeout) && syncs.isDone(waiting: timeout)
     }
 
-    /// The next file. The user is told the `reason` for it.
-    func makeFile(sidecar: SidecarWriter? = nil, reason: String? = nil) -> QueuedFile {
+    /// The next file, which follows `microseconds` of the one before unless an outage lies between. The user is told the
+    /// `reason` for it.
+    func makeFile(after microseconds: Int64?, sidecar: SidecarWriter? = nil, reason: String? = nil)
+        -> QueuedFile
+    {
         let seconds = nextSeconds.take() ?? Int(WallClock.milliseconds / 1000)
         let isFirst = fileCount.add(1, ordering: .relaxed).oldValue == 0
-        let file = QueuedFile(on: self, canSeek: !isFirst || files.canSeekInFirst, sidecar: sidecar)
+        let mark = ledger.nextMark(after: newestMark, offset: microseconds.map { $0 / 1000 })
+        newestMark = mark
+        let file = QueuedFile(
+            on: self, canSeek: !isFirst || files.canSeekInFirst, mark: mark, sidecar: sidecar)
         writes.add { [files, catalog, syncs, report, traits, target = file.target] () throws(StageError) in
             let opened = try files.next(at: seconds)
             target.file = opened
+            mark.write(to: opened.descriptorPath)
             traits.sizeLimit.min(opened.findSizeLimit(), ordering: .relaxed)
             if let type = opened.typeThatSyncsWholeFiles {
                 target.isSyncedWhileOpen = false
@@ -128,15 +142,51 @@ final class RecordingDisk {
                     )
                 }
             }
-            if isFirst { syncs.add(catalog.begin) }
+            if isFirst { syncs.add { () throws(StageError) in try catalog.begin(at: mark.time) } }
             if let reason { report("\(reason); the recording continues in \(opened.path)") }
         }
         return file
     }
 
+    /// Enters the gaps that are due into the mark of `file`, which is the newest and has played for `microseconds`.
+    @inline(__always)
+    func enterGaps(in file: QueuedFile, at microseconds: @autoclosure () -> Int64) {
+        guard ledger.hasEntries else { return }
+        let hasMore = ledger.enter(into: &file.mark, at: max(0, microseconds()) / 1000)
+        newestMark = file.mark
+        if hasMore { saveMark(of: file) }
+    }
+
+    /// Corrects the time of `file`, whose first frames were held back, now that it has played for `microseconds`.
+    func backdate(_ file: QueuedFile, played microseconds: Int64) {
+        let former = file.mark.time
+        ledger.backdate(&file.mark, played: microseconds / 1000)
+        if file.mark.time != former { saveMark(of: file) }
+    }
+
+    private func saveMark(of file: QueuedFile) {
+        if file.mark.number == newestMark?.number { newestMark = file.mark }
+        writes.add(isUrgent: false) { [target = file.target, mark = file.mark] in
+            if let file = target.file { mark.write(to: file.descriptorPath) }
+        }
+    }
+
+    /// The recording has ended when its last file was complete already. Enters the gaps that follow that.
+    func enterLastGaps() {
+        guard ledger.hasEntries, var mark = newestMark, let end = mark.end else { return }
+        _ = ledger.enter(into: &mark, at: end.duration, isAtEnd: true)
+        writes.add { [syncs, catalog] in syncs.add { catalog.amendLast(by: mark) } }
+    }
+
     /// Has `file` synced and listed. Nothing more may be written to it.
     func complete(_ file: QueuedFile, startMicroseconds: Int64, durationMicroseconds: Int64) {
-        writes.add { [catalog, syncs, unsynced, target = file.target, rewrites = file.rewrites] in
+        let duration = (durationMicroseconds + 500) / 1000
+        let isNewest = file.mark.number == newestMark?.number
+        if isNewest, ledger.isFinal { _ = ledger.enter(into: &file.mark, at: duration, isAtEnd: true) }
+        file.mark.end = (file.byteCount, duration)
+        if isNewest { newestMark = file.mark }
+        writes.add {
+            [catalog, syncs, unsynced, target = file.target, rewrites = file.rewrites, mark = file.mark] in
             guard let done = target.file.take() else { return }
             unsynced.remove(done)
             target.sidecar?.write(beside: done)
@@ -149,7 +199,8 @@ final class RecordingDisk {
                 }
                 target.sidecar?.complete(done)
                 try catalog.add(
-                    done, startMicroseconds: startMicroseconds, durationMicroseconds: durationMicroseconds)
+                    done, mark: mark, startMicroseconds: startMicroseconds,
+                    durationMicroseconds: durationMicroseconds)
             }
         }
     }

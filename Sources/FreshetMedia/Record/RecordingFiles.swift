@@ -3,14 +3,15 @@ import Glibc
 
 /// Names and opens a recording's files one after another. For one thread at a time.
 ///
-/// Only a name that the user gave exactly can replace a file, with `overwrite`. Every other name is created exclusively: numbers go on
-/// after the highest one that exists, and a name without a number gets `-2`, `-3` and so on before its extension.
+/// Only a name that the user gave exactly can replace a file, with `overwrite`. Every other name is created exclusively:
+/// numbers go on after the highest one that exists, and a name without a number gets `-2`, `-3` and so on before its
+/// extension.
 final class RecordingFiles {
     /// True when the first file has the name that the user gave.
     let isExact: Bool
     /// False when that is a pipe or a device.
     let canSeekInFirst: Bool
-    /// What each generated file is marked with.
+    /// What each file is marked with.
     var mark: SegmentMark?
     private let name: String
     private let pattern: FileNamePattern
@@ -73,6 +74,8 @@ final class RecordingFiles {
         try open(includingPipes: true)
         if let file = first.take() {
             (exact, number, lastPath) = (nil, 1, pattern.path(number: 1, seconds: seconds))
+            mark?.startSeconds = seconds
+            if canSeekInFirst { mark?.write(to: file.path) }
             return file
         }
         while true {

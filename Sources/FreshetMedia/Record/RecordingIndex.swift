@@ -9,8 +9,8 @@ final class RecordingIndex {
     private static let tailByteCount = 1 << 20
 
     /// The last file that was listed before this recording began.
-    private(set) var lastEarlierFile: String?
-    let format: IndexFormat
+    private(set) var lastEarlierFile: RecordedFile?
+    private(set) var format: IndexFormat
     private let reservation: OutputReservation
     private let report: (String) -> Void
     private var file: FileOutput
@@ -124,12 +124,13 @@ final class RecordingIndex {
     private func resume(in folder: RecordingFolder) throws(StageError) {
         let (bytes, offset) = FileTail.read(file.path, byteCount: RecordingIndex.tailByteCount)
         if bytes.isEmpty { return }
+        format.followHeader()
         var lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         let unended = lines.removeLast()
         let earlier = lines.reversed().lazy.compactMap(format.row).first
         let written = unended.prefix { $0 != 0 }
-        let whole = format.row(written).flatMap { isSizeCutOff($0.file, in: folder) ? nil : $0 }
-        if let last = whole ?? earlier { (lastEarlierFile, earlierMicroseconds) = (last.file.path, last.end) }
+        let whole = format.row(written).flatMap { isCutOff($0.file, in: folder) ? nil : $0 }
+        if let last = whole ?? earlier { (lastEarlierFile, earlierMicroseconds) = (last.file, last.end) }
         if whole != nil {
             try file.truncate(to: offset + written.endIndex)
             lead = "\n"
@@ -141,12 +142,14 @@ final class RecordingIndex {
         report("the last line of \(file.path) was cut off and has been removed")
     }
 
-    /// A row of a table that ends within its last number looks like one that an editor has saved without a newline. Only
-    /// the file tells them apart.
-    private func isSizeCutOff(_ listed: RecordedFile, in folder: RecordingFolder) -> Bool {
-        guard format.isTable, let size = stat.of(folder.locate(listed.path) ?? listed.path)?.st_size else {
-            return false
-        }
-        return size != listed.byteCount && "\(size)".hasPrefix("\(listed.byteCount)")
+    /// A row of a table that ends early can look like one that an editor has saved without a newline. Only the file tells
+    /// them apart.
+    private func isCutOff(_ listed: RecordedFile, in folder: RecordingFolder) -> Bool {
+        let path = folder.locate(listed.path) ?? listed.path
+        guard format.isTable, let size = stat.of(path)?.st_size else { return false }
+        if size != listed.byteCount { return "\(size)".hasPrefix("\(listed.byteCount)") }
+        guard format.hasGapColumns else { return false }
+        let marked = RecordMark(of: path, byteCount: listed.byteCount)?.gaps ?? []
+        return !listed.hasRecord || listed.gaps.count < marked.count
     }
 }

@@ -4,7 +4,7 @@ import FreshetCore
 /// Demuxes a pipeline's bytes on a thread of its own, because libavformat pulls what the pipeline pushes, and hands the
 /// coded frames to a writer there.
 final class RemuxWorker {
-    private let pipe: BytePipe
+    let pipe: BytePipe
     private var thread: WorkerThread?
 
     /// Starts a worker for `writer`. `name` is what messages call the input; `isTransportStream` saves guessing. Up to

@@ -38,9 +38,10 @@ struct SegmentMark {
         var status = stat()
         guard lstat(path, &status) == 0, status.fileType == S_IFREG else { return nil }
         let estimate = 1000 * Int(UInt32(clamping: status.st_mtim.tv_sec - startSeconds))
-        return RecordedFile(
-            path: path, byteCount: Int64(status.st_size),
-            duration: .milliseconds(Int64(milliseconds ?? estimate)))
+        let size = Int64(status.st_size)
+        let duration = Nanoseconds.milliseconds(Int64(milliseconds ?? estimate))
+        return RecordMark(of: path, byteCount: size)?.file(at: path, byteCount: size, duration: duration)
+            ?? RecordedFile(path: path, byteCount: size, duration: duration)
     }
 
     /// Turns the note that an earlier release has left on the index at `indexPath` into a mark like `model`.

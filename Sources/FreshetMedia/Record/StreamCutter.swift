@@ -41,7 +41,7 @@ public struct StreamCutter {
         guard let packet else { return false }
         let header = finder.take(packet, bytes: bytes.bytes)
         if let header, let time = header.time {
-            played.take(frameTime: time, of: packet.pid)
+            played.take(frameTime: time, of: packet.pid, mayHavePaused: finder.mayHavePaused)
             let isDue = overdueTicks >= 0
             guard isDue || findsKeyframes else { return false }
             isAtKeyframe = finder.isKeyframe(packet, bytes: bytes.bytes, header: header)

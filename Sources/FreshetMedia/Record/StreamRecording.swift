@@ -60,13 +60,12 @@ final class StreamRecording {
             cutter.noteArrival(after: min(now - latest, StreamRecording.longestArrivalStep))
         }
         latest = now
-        if hasEnough() {
-            isComplete = true
-            return
-        }
+        if hasEnough() { return end() }
         let bytes = packet.unsafeBytes
         sidecars?.begin(packet, now: now)
         var file = fileWithSpace(for: bytes.count, now: now)
+        disk.enterGaps(
+            in: file, at: file.byteCount == 0 ? 0 : (cutter.playedMicroseconds ?? 0) - startMicroseconds)
         if alignment?.hasPassed() == true || sidecars?.hasClockStepped == true { cutter.requestCut() }
         let isUncut = isUnlimited && !isFull
         if isUncut { measure(bytes) }
@@ -79,7 +78,7 @@ final class StreamRecording {
                 rebasing: bytes[offset..<offset + TSPacket.byteCount])
             let isCut = cutter.cutsBefore(one)
             if hasEnough() {
-                isComplete = true
+                end()
                 return file.append(UnsafeRawBufferPointer(rebasing: bytes[written..<offset]))
             }
             guard isCut else {
@@ -104,6 +103,11 @@ final class StreamRecording {
         }
     }
 
+    private func end() {
+        isComplete = true
+        disk.ledger.close()
+    }
+
     /// Everything that was asked for is in.
     @inline(__always)
     private func hasEnough() -> Bool {
@@ -119,10 +123,11 @@ final class StreamRecording {
         complete()
     }
 
-    private func openFile() -> QueuedFile {
+    /// The open file, or a new one that follows `microseconds` of the one before.
+    private func openFile(after microseconds: Int64? = nil) -> QueuedFile {
         if let file { return file }
         let reason = exchange(&isFull, with: false) ? disk.sizeLimit.reason : nil
-        let next = disk.makeFile(sidecar: sidecars?.beginSegment(), reason: reason)
+        let next = disk.makeFile(after: microseconds, sidecar: sidecars?.beginSegment(), reason: reason)
         file = next
         _ = alignment?.hasPassed()
         return next
@@ -142,8 +147,9 @@ final class StreamRecording {
     }
 
     private func beginNextFile(now: Instant) -> QueuedFile {
+        let start = startMicroseconds
         complete()
-        let file = openFile()
+        let file = openFile(after: startMicroseconds - start)
         fileBegun = now
         // Each file is playable alone: it begins with the tables that say what is in it.
         cutter.tables.withUnsafeBytes(file.append)

@@ -54,6 +54,8 @@ package struct CacheState: Sendable {
     package private(set) var interrupted: [UInt32] = []
     /// How far the member's own reader is.
     package var reader: (epoch: UInt32, number: Int64)?
+    /// The first packet of the latest epoch whose beginning the coordinator has told.
+    package var origin: (epoch: UInt32, first: Int64)?
     /// The key period of new admission tokens.
     package var keyPeriod: UInt32 = 0
 

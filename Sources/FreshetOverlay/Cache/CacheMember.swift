@@ -76,6 +76,7 @@ package final class CacheMember {
         if directory.isConnected, now >= keyPeriodDeadline {
             (state.keyPeriod, keyPeriodDeadline) = (state.keyPeriod + 1, now + CacheMember.keyPeriodInterval)
         }
+        state.origin = directory.origin
         cache?.update(state, context: &context)
         guard directory.isConnected else { return }
         if connectionCount != directory.connectionCount {

@@ -8,6 +8,8 @@ package final class DirectoryClient {
     private(set) var isConnected = false
     /// This host's address as the coordinator sees it.
     private(set) var seen: PeerAddress?
+    /// The first packet of the latest epoch whose beginning it has been told.
+    private(set) var origin: (epoch: UInt32, first: Int64)?
     /// Counts the connections: a coordinator forgets what was said on one that has closed.
     private(set) var connectionCount = 0
     /// What shows that the member was admitted before, on this connection or in the tree.
@@ -61,6 +63,7 @@ package final class DirectoryClient {
                 let span = text.span
                 if case .holders(let message)? = try? DirectoryMessage.parse(unsafe span.bytes) {
                     (isConnected, seen) = (true, message.seen ?? seen)
+                    if let first = message.origin { origin = (message.epoch, first) }
                     backOff.reset()
                     return message
                 }

@@ -10,6 +10,8 @@ struct DeliveryLedger {
         var lowest = Int64.max, highest = Int64.min
         /// When it was first heard of, or its newest packet came.
         var lastAt: Instant
+        /// The latest ``PacketInfo/arrival`` of its packets.
+        var lastArrival = Instant.zero
         /// Until when packets before the lowest may still come; `nil` before the first packet.
         var headDeadline: Instant?
         var isHeadCounted = false
@@ -104,6 +106,7 @@ struct DeliveryLedger {
             (current.highest, current.lastAt) = (number, context.now)
         }
         current.kept.note(number, latency: latency, now: context.now)
+        current.lastArrival = max(current.lastArrival, packet.info.arrival)
         packet.info.epoch = current.index
         packet.info.hasSettledEpoch = true
         return true
@@ -134,6 +137,7 @@ struct DeliveryLedger {
         (current.lastAt, current.headDeadline) = (context.now, info.arrival + latency * 15 / 16)
         current.index = nextEpoch
         nextEpoch &+= 1
+        context.gaps?.awaitsEnd = true
         return true
     }
 
@@ -160,8 +164,16 @@ struct DeliveryLedger {
             return run.state.beginning != nil && !wantsPast
         }
         wantsPast = false
-        guard run.lowest > first else { return true }
+        guard run.lowest > first else {
+            if run.state.beginning == nil, !run.state.isOldestFirst {
+                context.gaps?.mayLackBeginning = true
+                context.report(
+                    .notice("no peer knows where the stream began, so its beginning may be missing"))
+            }
+            return true
+        }
         if owed != nil { context.counters.add(.lost, Int(run.lowest - first)) }
+        context.gaps?.reportMissingBeginning()
         let cause = owed == nil ? ": no peer has served them" : ""
         context.report(.notice(DeliveryLedger.missing(Int(run.lowest - first), "first") + cause))
         return true
@@ -207,9 +219,13 @@ struct DeliveryLedger {
         closed =
             closed.suffix(DeliveryLedger.runLimit - 1) + [(state.epoch, run.lastAt, state.beginning != nil)]
         let next = run.headDeadline != nil ? run.last + 1 : owedFirst(of: run)
+        let after = max(run.lastArrival, current.lastArrival) + Nanoseconds(1)
+        if state.hasEnded, !state.isEndAssumed { context.gaps?.report(.pause, before: after) }
+        if state.hasEnded { context.gaps?.awaitsEnd = false }
         if let next, let newest = state.newest, newest >= next {
             let count = Int(min(newest - next + 1, 1 << 40))
             context.counters.add(.lost, count)
+            context.gaps?.report(.loss, before: after)
             let rest = DeliveryLedger.missing(count, "last")
             let text = state.hasEnded ? rest : "at least \(rest)"
             context.report(

@@ -201,7 +201,7 @@ package struct DirectPaths: ~Copyable {
     private mutating func beginIfDue(_ intake: inout Intake, context: inout StageContext) {
         guard let start = admission.start.take() else { return }
         nextFlags = intake.hasSource ? .isDiscontinuity : []
-        if start.hasTail { countLostTail(intake, counters: &context.counters) }
+        if start.hasTail { countLostTail(intake, context: &context) }
         // A stream that began while the one before still came is joined late.
         if let last = intake.lastProgress {
             beginning.close(context: &context)
@@ -377,6 +377,7 @@ package struct DirectPaths: ~Copyable {
             now: context.now)
         if isBye, paths[path].byeAt == nil { paths[path].byeAt = context.now }
         if let sent = ending.announcedSequence {
+            if configuration.tree == nil { context.gaps?.awaitsEnd = ending.deadline == nil }
             fec?.noteSent(sent)
             if sent != former, ending.announcedCount > 0, configuration.tree == nil {
                 intake.noteHeartbeat(
@@ -462,14 +463,18 @@ package struct DirectPaths: ~Copyable {
     /// The stream is over: counts what is missing before the first packet that came, and after the last.
     mutating func countLostEnds(_ intake: borrowing Intake, context: inout StageContext) {
         beginning.close(context: &context)
-        countLostTail(intake, counters: &context.counters)
+        countLostTail(intake, context: &context)
     }
 
-    /// Counts the packets that the source announced and that never came, after the last one that did.
-    private func countLostTail(_ intake: borrowing Intake, counters: inout Counters) {
+    /// Counts the packets that the source announced and that never came, after the last one that did. The recorders learn
+    /// of them, and of a BYE.
+    private func countLostTail(_ intake: borrowing Intake, context: inout StageContext) {
+        let after = intake.lastArrival + Nanoseconds(1)
+        if byeDeadline != nil { context.gaps?.report(.pause, before: after) }
         guard let highest = intake.highest, ending.announcedSequence != nil else { return }
-        counters.add(
-            .lost,
-            intake.announced.map { Int(max(0, $0.number - highest)) } ?? ending.lostTail(after: highest))
+        let count =
+            intake.announced.map { Int(max(0, $0.number - highest)) } ?? ending.lostTail(after: highest)
+        context.counters.add(.lost, count)
+        if count > 0 { context.gaps?.report(.loss, before: after) }
     }
 }

@@ -9,6 +9,8 @@ package struct RunState: Equatable, Sendable {
     package var beginning: RunBeginning?
     /// The earliest packet that is known to exist.
     package var oldest: Int64?
+    /// ``oldest`` is the first packet.
+    var isOldestFirst = false
     /// The newest packet that is known to exist.
     package var newest: Int64?
     /// ``newest`` is the last packet.
@@ -23,7 +25,8 @@ package struct RunState: Equatable, Sendable {
     init(_ message: HoldersMessage, now: Instant) {
         let holdings = (message.holders ?? []).map(\.holding)
         (epoch, hasEnded) = (message.epoch, message.hasEnded)
-        (oldest, newest) = (message.first ?? holdings.map(\.first).min(), message.highest)
+        (oldest, newest) = (message.origin ?? holdings.map(\.first).min(), message.highest)
+        isOldestFirst = message.origin != nil
         isEndAssumed = hasEnded && message.first == nil
         guard let first = message.first, let age = message.ageMilliseconds else { return }
         beginning = RunBeginning(StreamOrigin(first: first, ageMilliseconds: age), now: now)
@@ -36,6 +39,7 @@ package struct RunState: Equatable, Sendable {
             beginning = reported
         }
         if let reported = other.oldest { oldest = min(oldest ?? reported, reported) }
+        isOldestFirst = isOldestFirst || other.isOldestFirst
         if let reported = other.newest { newest = max(newest ?? reported, reported) }
         if other.hasEnded { isEndAssumed = other.isEndAssumed && (isEndAssumed || !hasEnded) }
         hasEnded = hasEnded || other.hasEnded

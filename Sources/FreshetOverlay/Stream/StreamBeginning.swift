@@ -93,6 +93,7 @@ struct StreamBeginning {
         isAwaited = false
         guard let first = owed.take()?.first, first < lowest else { return }
         context.counters.add(.lost, Int(lowest - first))
+        context.gaps?.reportMissingBeginning()
         context.report(.notice(DeliveryLedger.missing(Int(lowest - first), "first")))
     }
 }

@@ -4,7 +4,7 @@ import FreshetMedia
 import FreshetNet
 import FreshetService
 
-/// `freshet check FILE [name=value …]`: checks a pipeline and draws it, or lists what a folder plays.
+/// `freshet check FILE [name=value …]`: checks a pipeline and draws it, or lists what a folder plays or a recording lacks.
 enum CheckCommand {
     /// The command.
     static var command: Command {
@@ -12,8 +12,10 @@ enum CheckCommand {
         return Command(
             name: "check", syntax: { syntax },
             run: { words throws(PipelineError) in
-                if let path = words.first, FolderCheck.isFolder(path) {
-                    return try check(folder: path, Array(words.dropFirst()))
+                if let path = words.first,
+                    FolderCheck.isFolder(path) || RecordingCheck.isFileOfRecording(path)
+                {
+                    return try check(media: path, Array(words.dropFirst()))
                 }
                 // A pipe can be read only once, and is taken for a pipeline.
                 guard let path = words.first, TextFile.isRegular(path),
@@ -27,12 +29,13 @@ enum CheckCommand {
     private static var syntax: CommandSyntax {
         CommandSyntax(
             name: "check",
-            summary: "Check a pipeline, a service file or a folder of media, without running it",
-            forms: ["FILE [name=value ...]", "STAGE name=value ! STAGE ...", "FOLDER"],
+            summary:
+                "Check a pipeline, a service file or a folder of media without running it, or list the gaps of a recording",
+            forms: ["FILE [name=value ...]", "STAGE name=value ! STAGE ...", "FOLDER", "RECORDING"],
             operands: [RunCommand.operand],
             examples: [
                 "freshet check Pipelines/watch.json5 rtp://239.77.1.1:5004 out=show.ts",
-                "freshet check media",
+                "freshet check media", "freshet check show.ts",
             ])
     }
 
@@ -78,27 +81,44 @@ enum CheckCommand {
         return CommandLineTool.Status.done
     }
 
-    private static func check(folder path: String, _ words: [String]) throws(PipelineError) -> Int32 {
+    /// Tells what the recordings at `path` cover and lack, and what else a folder plays.
+    private static func check(media path: String, _ words: [String]) throws(PipelineError) -> Int32 {
         if let word = words.first(where: { $0 != "--quiet" }) {
-            throw .usage("check takes only --quiet with a folder, not '\(word)'")
+            throw .usage("check takes only --quiet with a folder or a recording, not '\(word)'")
         }
-        do throws(StageError) { try list(folder: path, isQuiet: !words.isEmpty) } catch {
-            throw PipelineError(error, at: nil)
-        }
-        return CommandLineTool.Status.done
+        let isQuiet = !words.isEmpty
+        do throws(StageError) {
+            var lines: [String] = []
+            let check = try RecordingCheck(path) { lines.append(SafeText.escaped($0)) }
+            if FolderCheck.isFolder(path), check.hasOthers {
+                let count = try list(folder: path, skipping: check.segmentPaths, isQuiet: isQuiet)
+                if count == 0, lines.isEmpty { throw nothingPlays(in: path) }
+            }
+            if !isQuiet, !lines.isEmpty { Terminal.print(lines.joined(separator: "\n")) }
+            for line in check.complaints where isQuiet { Terminal.error("freshet: \(line)") }
+            return check.complaints.isEmpty ? CommandLineTool.Status.done : CommandLineTool.Status.incomplete
+        } catch { throw PipelineError(error, at: nil) }
     }
 
     /// Prints what each of `folders` plays and leaves out. One that plays nothing gets a warning.
     static func list(folders: [String]) {
         var seen: Set<String> = []
         for path in folders where seen.insert(path).inserted {
-            do throws(StageError) { try list(folder: path, isQuiet: false) } catch { warn([error.message]) }
+            do throws(StageError) {
+                if try list(folder: path) == 0 { throw nothingPlays(in: path) }
+            } catch { warn([error.message]) }
         }
     }
 
-    private static func list(folder path: String, isQuiet: Bool) throws(StageError) {
-        let count = try FolderCheck.run(path) { if !isQuiet { Terminal.print(SafeText.escaped($0)) } }
-        if count == 0 { throw .failure("\(path) has nothing that can be played") }
+    /// Returns how many files play.
+    private static func list(folder path: String, skipping: Set<String> = [], isQuiet: Bool = false)
+        throws(StageError) -> Int
+    {
+        try FolderCheck.run(path, skipping: skipping) { if !isQuiet { Terminal.print(SafeText.escaped($0)) } }
+    }
+
+    private static func nothingPlays(in path: String) -> StageError {
+        .failure("\(path) has nothing that can be played")
     }
 
     /// Prints `warnings`, also with `--quiet`.

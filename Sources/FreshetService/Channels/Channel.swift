@@ -238,7 +238,7 @@ final class Channel {
             board: board, fileRule: definition.fileRule(of: resources.files),
             publishPoint: status.publishPoint,
             closedChannel: policy.terms?.isClosed == false ? nil : definition.name,
-            sites: resources.sites, rewindIndex: status.rewindIndex)
+            sites: resources.sites, rewindIndex: status.rewindIndex, gapHistory: status.gapHistory)
         do {
             let keys = KeyFileWatch(definition.plan)
             let hosted = try HostedRun(

@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetEngine
 import FreshetMedia
+import FreshetNet
 
 /// Tells the log and the hook what happens in one channel.
 struct ChannelReporter {
@@ -26,12 +27,17 @@ struct ChannelReporter {
     }
 
     func noteComplete(_ file: RecordedFile) {
+        let losses = file.gaps.filter(\.isLoss)
         log(.debug, "completed \(file.path)")
-        let milliseconds = file.duration.count / 1_000_000
-        let duration = "\(milliseconds / 1000).\(String(1000 + milliseconds % 1000).dropFirst())"
+        if let line = file.gapSummary { log(.warning, line) }
         resources.runHook(
             of: definition, event: "segment",
-            ["FILE": file.path, "BYTES": "\(file.byteCount)", "DURATION": duration])
+            [
+                "FILE": file.path, "BYTES": "\(file.byteCount)",
+                "DURATION": Seconds.text(file.duration.count / 1_000_000),
+                "TIME": file.time.map { WallTime(milliseconds: $0).text } ?? "", "GAPS": losses.words,
+                "MISSING": Seconds.text(losses.missing),
+            ])
     }
 
     /// Runs the hook when the source goes, and when it returns.

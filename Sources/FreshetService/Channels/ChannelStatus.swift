@@ -25,6 +25,7 @@ struct ChannelStatus: Sendable {
     var definition: ChannelDefinition
     let routes: StreamRoutes
     let rewindIndex: RewindIndex
+    let gapHistory = GapHistory()
     /// That of the current run.
     var host: RunHost?
     /// Where encoders publish to it.
@@ -87,6 +88,14 @@ struct ChannelStatus: Sendable {
         writer.member("http", definition.plan.servesHTTP)
         writer.member("peers", definition.plan.hasPeers)
         writer.member("recording", definition.plan.has(.records))
+        if definition.plan.has(.records) {
+            let tally = gapHistory.tally
+            writer.object("gaps") { writer in
+                writer.member("count", tally.count)
+                writer.member("missing", thousandths: Int(tally.missing))
+                writer.array("recent") { writer in for gap in tally.recent { gap.write(into: &writer) } }
+            }
+        }
         writer.member("rewind", thousandths: Int(definition.plan.rewindWindow.count / 1_000_000))
         writer.member("to", definition.plan.destinations.map(location))
         writer.array("outputs") { writer in

@@ -104,7 +104,7 @@ struct ChannelComposer {
         if smoothsLate { values.append(("smooth.late", "true")) }
         guard URLParts.scheme(of: urls[0]) != nil else { return values }
         // A server that has gone silent is opened again; receivers are not told that the stream has ended.
-        if !urls.contains(where: URLParts.isListener) { values.append(("timeout", "10")) }
+        values.append(("demux.reopens", "true"))
         if hasDatagrams { values.append(("reconnect", "true")) }
         return values
     }

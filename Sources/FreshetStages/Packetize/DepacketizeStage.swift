@@ -41,6 +41,8 @@ public struct DepacketizeStage: Stage, ~Copyable {
     private var stride = TSStride.plain
     private var delivery = Delivery.stored
     private var passesStrayBytes = true
+    /// The newest RTP packet.
+    private var last: (epoch: UInt32, sequence: Int64, timestamp: UInt32)?
 
     /// A stage with the default parameters.
     public init() {}
@@ -58,6 +60,7 @@ public struct DepacketizeStage: Stage, ~Copyable {
         let given = output.count
         defer { delivery.mark(output, from: given) }
         while !input.isEmpty && !output.isFull {
+            if input[0].info.flags.contains(.hasSequence) { follow(input[0].info, context: context) }
             if let flags = DepacketizeStage.signedFlags(of: input[0]) {
                 if flags.contains(.isEnd) {
                     _ = input.popFirst()
@@ -87,6 +90,21 @@ public struct DepacketizeStage: Stage, ~Copyable {
             DepacketizeStage.markRaw(packet)
             strip(&packet)
             output.append(packet)
+        }
+    }
+
+    /// Tells the recorders when packets are missing before the one with `info`, or its source is another.
+    @inline(__always)
+    private mutating func follow(_ info: PacketInfo, context: borrowing StageContext) {
+        guard let former = exchange(&last, with: (info.epoch, info.extendedSequence, info.rtpTimestamp))
+        else { return }
+        if info.epoch != former.epoch {
+            if !info.flags.contains(.isSwitched) { context.gaps?.report(.outage, before: info.arrival) }
+        } else if info.extendedSequence > former.sequence &+ 1 {
+            // The clock of MPEG-TS over RTP has 90 kHz (RFC 2250 §2), but some senders leave it still.
+            let ticks = Int64(Int32(bitPattern: info.rtpTimestamp &- former.timestamp))
+            context.gaps?.report(
+                .loss, before: info.arrival, length: Nanoseconds(max(0, ticks) * 100_000 / 9))
         }
     }
 

@@ -10,6 +10,8 @@ package struct Holding: Equatable, Sendable {
     package var milliseconds: Int64 = 0
     /// When the cache first saw the epoch, in Unix milliseconds.
     package var began: Int64 = 0
+    /// The first packet of the epoch, if the holder has been told that. A new coordinator does not know it.
+    package var origin: Int64?
     /// The holder still receives it.
     package var isLive = false
 
@@ -27,6 +29,7 @@ package struct Holding: Equatable, Sendable {
         guard first <= last else { throw JSONError("'first' is greater than 'last'") }
         milliseconds = try fields.count("span")
         began = try fields.count("began")
+        origin = try fields.sequence("origin")
         isLive = try fields.boolean("live", default: false)
     }
 
@@ -37,6 +40,7 @@ package struct Holding: Equatable, Sendable {
         writer.member("span", milliseconds)
         writer.member("began", began)
         writer.member("live", isLive)
+        if let origin { writer.member("origin", origin) }
     }
 }
 
@@ -145,6 +149,9 @@ package struct Holder: Equatable, Sendable {
 
 /// `holders`: how far an epoch has come and, in answer to `locate`, who holds it.
 package struct HoldersMessage: Equatable, Sendable {
+    /// The epoch's first packet, by the word of the coordinator or of a holder.
+    package var origin: Int64? { first ?? holders?.compactMap(\.holding.origin).min() }
+
     /// The most holders in one message.
     package static let holderLimit = 9
 

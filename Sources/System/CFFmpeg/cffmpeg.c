@@ -2,12 +2,16 @@
 #include "cffmpeg.h"
 
 #include <cloader.h>
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <malloc.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
@@ -23,9 +27,91 @@ static void (*register_devices)(void);
 
 static _Thread_local char log_line[512];
 static _Thread_local long lost_count;
+static _Thread_local const AVFormatContext *segmented_input;
+static _Thread_local int segment_faults;
+static _Thread_local struct cffmpeg_peer last_peer;
+
+static bool begins(const char *text, const char *prefix) { return strncmp(text, prefix, strlen(prefix)) == 0; }
+
+// The HLS and DASH demuxers report their faults in no other way.
+static void note_segments(void *source, const char *format, va_list arguments) {
+    const char *name = segmented_input->iformat == NULL ? "" : segmented_input->iformat->name;
+    bool is_dash = strcmp(name, "dash") == 0;
+    if (!is_dash && strcmp(name, "hls") != 0) return;
+    if (begins(format, "Failed to open segment") || begins(format, "Failed to open fragment") ||
+        begins(format, "Unable to open key file") || strstr(format, " segments ahead, expired") != NULL) {
+        segment_faults |= CFFMPEG_SEGMENT_MISSED;
+    } else if (begins(format, "Failed to reload playlist") || begins(format, "Failed to open an initialization section")) {
+        segment_faults |= CFFMPEG_SEGMENTS_STOPPED;
+    } else if (begins(format, "Stream ends prematurely")) {
+        (void)va_arg(arguments, uint64_t);
+        // A response without a length always ends so.
+        if (va_arg(arguments, uint64_t) != UINT64_MAX) segment_faults |= CFFMPEG_SEGMENT_BROKEN;
+    } else if (begins(format, "Will reconnect at")) {
+        segment_faults &= ~CFFMPEG_SEGMENT_BROKEN;
+    } else if (begins(format, "Failed to reconnect at")) {
+        segment_faults |= CFFMPEG_SEGMENT_BROKEN;
+    } else if (is_dash && source != NULL && (begins(format, "Setting default whitelist") || begins(format, "request: "))) {
+        // The source is the connection. It then tries again after 0, 1 and 3 s.
+        const char *options[][2] = {{"reconnect", "1"}, {"reconnect_on_network_error", "1"},
+                                    {"reconnect_on_http_error", "4xx,5xx"}, {"reconnect_delay_max", "3"}};
+        for (int index = 0; index < 4; index++) {
+            functions.av_opt_set(source, options[index][0], options[index][1], AV_OPT_SEARCH_CHILDREN);
+        }
+    }
+}
+
+void cffmpeg_watch_segments(const AVFormatContext *input) { segmented_input = input; }
+
+int cffmpeg_take_segment_faults(int wanted) {
+    int faults = segment_faults & wanted;
+    segment_faults &= ~wanted;
+    return faults;
+}
+
+void cffmpeg_add_segment_faults(int faults) { segment_faults |= faults; }
+
+struct cffmpeg_peer cffmpeg_take_peer(void) {
+    struct cffmpeg_peer peer = last_peer;
+    last_peer.host[0] = 0;
+    return peer;
+}
+
+bool cffmpeg_keep_alive(const struct cffmpeg_peer *peer, int seconds) {
+    DIR *folder = peer->host[0] == 0 ? NULL : opendir("/proc/self/fd");
+    if (folder == NULL) return false;
+    bool is_found = false;
+    for (struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        int descriptor = atoi(entry->d_name), one = 1;
+        struct sockaddr_storage address;
+        socklen_t size = sizeof address;
+        struct cffmpeg_peer other;
+        if (getpeername(descriptor, (struct sockaddr *)&address, &size) != 0 ||
+            getnameinfo((struct sockaddr *)&address, size, other.host, sizeof other.host, other.port, sizeof other.port,
+                        NI_NUMERICHOST | NI_NUMERICSERV) != 0 ||
+            strcmp(other.host, peer->host) != 0 || strcmp(other.port, peer->port) != 0) {
+            continue;
+        }
+        is_found |= setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &one, sizeof one) == 0 &&
+                    setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, &one, sizeof one) == 0 &&
+                    setsockopt(descriptor, IPPROTO_TCP, TCP_KEEPCNT, &seconds, sizeof seconds) == 0 &&
+                    setsockopt(descriptor, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one) == 0;
+    }
+    closedir(folder);
+    return is_found;
+}
 
 static void remember_log(void *source, int level, const char *format, va_list arguments) {
-    (void)source;
+    if (segmented_input != NULL) {
+        va_list copy;
+        va_copy(copy, arguments);
+        note_segments(source, format, copy);
+        va_end(copy);
+    }
+    if (level == AV_LOG_VERBOSE && strcmp(format, "Successfully connected to %s port %s\n") == 0) {
+        snprintf(last_peer.host, sizeof last_peer.host, "%s", va_arg(arguments, const char *));
+        snprintf(last_peer.port, sizeof last_peer.port, "%s", va_arg(arguments, const char *));
+    }
     // The RTP demuxer reports loss in no other way. The number is a difference of 16-bit sequence numbers.
     if (level == AV_LOG_WARNING && strcmp(format, "RTP: missed %d packets\n") == 0) {
         lost_count += (uint16_t)va_arg(arguments, int);

@@ -21,10 +21,11 @@ public struct Outcome: Sendable, CustomStringConvertible {
             + (errors.isEmpty ? "" : "\n  stderr: \(errors.prefix(2500))")
     }
 
-    /// The lines of standard error, but not the one in which `send` describes its input.
+    /// The lines of standard error, but not those in which `send` describes its input or `record` finds no gap.
     public var complaints: [String] {
         errorLines.map { String($0) }.filter {
             !$0.hasPrefix("freshet: the input is ") && !$0.hasPrefix("freshet: entry 1 of ")
+                && !$0.hasSuffix(" is whole")
         }
     }
     /// The lines of standard error.

@@ -65,7 +65,8 @@ struct BurstTests {
         let isWhole =
             try await Frames.decodedVideo(of: output)[0].hashes == Frames.decodedVideo(of: input)[0].hashes
         timing {
-            #expect(statistics["lost"] == 0 && isWhole && ended.errors.isEmpty, "\(ended) \(source.errors)")
+            #expect(
+                statistics["lost"] == 0 && isWhole && ended.complaints.isEmpty, "\(ended) \(source.errors)")
             #expect((1...3).contains(statistics["peakBitsPerSecond"] / Double(fileSize(output) * 8 / 10)))
         }
         withExtendedLifetime(keys) {}

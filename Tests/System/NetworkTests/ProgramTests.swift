@@ -55,7 +55,7 @@ struct ProgramTests {
 
     @Test func `of a file, the program has its name and its subtitles`() async throws {
         let ended = try await Freshet.run("record", multiplex, scratch.file("two.ts"), "--streams", "p:2")
-        #expect(ended.status == 0 && ended.errors.isEmpty, "\(ended)")
+        #expect(ended.status == 0 && ended.complaints.isEmpty, "\(ended)")
         try await expectSecondProgram(in: "two.ts")
         #expect(!packets("two.ts") { $0 == 0x103 }.isEmpty)
         let entries = "program=program_num:program_tags=service_name:program_stream=codec_name"

@@ -102,7 +102,7 @@ struct ServerInputTests {
                 (try? kernelTable("/proc/net/tcp"))?.contains(listening) == true
             }
             let ended = try await Freshet.run("record", url, scratch.file("out.mkv"), "--timeout", "2s")
-            #expect(ended.status == 0 && ended.errors.isEmpty, "\(ended)")
+            #expect(ended.status == 0 && ended.complaints.isEmpty, "\(ended)")
             #expect(try await pictureCount("out.mkv") == 100)
             _ = try await server.end()
         }

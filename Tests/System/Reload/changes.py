@@ -182,6 +182,7 @@ CHANNEL = [
     Change("a.wait-viewers", None, 1, TREE),
     Change("a.cache", "made/cache", "made/store", CACHED),
     Change("a.cache-size", None, "100M", CACHED),
+    Change("a.cache-keep", None, "1min", CACHED),
     Change("a.from", None, "-1s", source="tree"),
     Change("a.heal", None, True, source="tree"),
     Change("a.heal-for", None, 5, {"a.heal": True}, "tree"),

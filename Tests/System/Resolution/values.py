@@ -17,7 +17,7 @@ DESTINATIONS = [
 ]
 FLAGS = [
     "loop", "reconnect", "insecure", "stay", "bridge", "no-forward", "standby", "heal", "plain", "require-token", "parity",
-    "play", "peers", "no-overwrite",
+    "play", "peers", "no-overwrite", "overwrite",
 ]
 OPTIONS = {name: ["true", "true", "true", "false"] for name in FLAGS} | {
     "to": DESTINATIONS,
@@ -50,7 +50,7 @@ DECISIVE = [
     "plain", "quality", "cache", "renditions", "pace", "segment", "record", "http", "rewind", "fec", "ts-packets",
 ]
 
-NOT_FOR_CHANNELS = ["out", "play", "player", "no-overwrite", "cache-keep", "receive-fec", "start", "tls-certificate",
+NOT_FOR_CHANNELS = ["out", "play", "player", "no-overwrite", "overwrite", "receive-fec", "start", "tls-certificate",
                     "tls-key"]
 SETTINGS: dict = {name: texts for name, texts in OPTIONS.items() if name not in NOT_FOR_CHANNELS}
 SETTINGS.update({

@@ -60,7 +60,7 @@ struct FilterTests {
     @Test func `a file of frames is muxed for the filter`() async throws {
         let input = TestMedia.clip("clip.mp4")
         let ended = try await Freshet.run("record", input, scratch.file("a.mkv"), "--filter", dropNulls)
-        #expect(ended.status == 0 && ended.errors.isEmpty, "\(ended)")
+        #expect(ended.status == 0 && ended.complaints.isEmpty, "\(ended)")
         let recorded = try await Frames.decodedVideo(of: scratch.file("a.mkv")).map(\.hashes)
         #expect(try await recorded == Frames.decodedVideo(of: input).map(\.hashes))
     }

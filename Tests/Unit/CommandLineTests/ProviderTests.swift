@@ -49,7 +49,7 @@ struct ProviderTests {
         ]
         for (index, line) in lines.enumerated() {
             let ended = try await run(Freshet.path, ["record"] + line + [scratch.file("\(index).ts")])
-            #expect(ended.status == 0 && ended.errors.isEmpty, "\(ended)")
+            #expect(ended.status == 0 && ended.complaints.isEmpty, "\(ended)")
             #expect(scratch.bytes("\(index).ts").count > 100_000, "\(ended)")
         }
         let refused = try await Freshet.run("record", site + "/tv/a.ts", scratch.file("none.ts"))

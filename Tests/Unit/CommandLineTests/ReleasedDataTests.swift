@@ -69,6 +69,20 @@ struct ReleasedDataTests {
         #expect(try files.text(index).hasPrefix(stored + "\n" + next))
         let names = try FileManager.default.contentsOfDirectory(atPath: files.path(format))
         #expect(names.sorted() == ["00003.ts", "00004.ts", "index.\(format)"])
+        let widths = try files.text(index).split(separator: "\n").map { $0.count { $0 == "," } }
+        #expect(format != "csv" || widths.allSatisfy { $0 == 3 }, "a table keeps its columns")
+    }
+
+    @Test(
+        "A recording is found whole, by its folder and by its index", arguments: try ReleasedFiles.versions(),
+        ["csv", "jsonl"])
+    func recording(version: String, format: String) async throws {
+        let files = try ReleasedFiles(version)
+        for path in [format, "\(format)/index.\(format)"] {
+            let checked = try await files.start(["check", path]).end(within: 60)
+            #expect(checked.status == 0 && checked.output.contains("in 2 files"), "\(checked)")
+            #expect(checked.output.hasSuffix(" is whole\n"), "\(checked)")
+        }
     }
 
     @Test(

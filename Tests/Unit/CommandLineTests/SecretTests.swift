@@ -112,7 +112,8 @@ struct SecretTests {
         for words in ["record 'no\(name)' out.ts", "record in.ts '\(name)'"] {
             let ended = try await start(words).end()
             #expect(ended.errors.contains("a\\u001B]0;b\\u0007\\u000A\\u009B\\u202E.ts"), "\(ended)")
-            #expect(ended.errors.utf8.dropLast().allSatisfy { (0x20..<0x7F).contains($0) })
+            #expect(ended.errorLines.allSatisfy { $0.hasPrefix("freshet: ") })
+            #expect(ended.errorLines.joined().utf8.allSatisfy { (0x20..<0x7F).contains($0) })
         }
     }
 }

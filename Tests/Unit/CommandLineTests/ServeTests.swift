@@ -64,7 +64,9 @@ struct ServeTests {
         let described = try ["components", "schemas", "Channel", "properties"].reduce(
             JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
         ) { $0?[$1] as? [String: Any] }
-        #expect(described?.keys.sorted() == (channel.keys + ["publish", "renditions", "switches"]).sorted())
+        #expect(
+            described?.keys.sorted()
+                == (channel.keys + ["gaps", "publish", "renditions", "switches"]).sorted())
         #expect(try await change("DELETE", "") == 204)
         #expect(try await served.request("/a/stream.ts").status == 404)
         #expect(try await served.process.stop().status == 0)

@@ -27,7 +27,7 @@ struct StatusLineTests {
         try "it’s.ts\r\n".data(using: .windowsCP1252)?.write(to: URL(filePath: scratch.file("a.m3u")))
         let ended = try await Freshet.run("record", scratch.file("a.m3u"), scratch.file("out.ts"))
         #expect(
-            ended.status == 0 && ended.errorLines.count == 1 && ended.errors.contains("read as Windows-1252"),
+            ended.status == 0 && ended.complaints.count == 1 && ended.errors.contains("read as Windows-1252"),
             "\(ended)")
     }
 }

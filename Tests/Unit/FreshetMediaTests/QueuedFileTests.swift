@@ -11,8 +11,10 @@ import Testing
         let clips = try Clips()
         let options = Recorder.Options(path: clips.path("a.mp4"))
         let files = try RecordingFiles(options) { _ in }
-        let disk = try RecordingDisk(files, RecordingCatalog(options, isExact: true) { _ in }) { _ in }
-        let file = disk.makeFile()
+        let disk = try RecordingDisk(
+            files, RecordingCatalog(options, isExact: true) { _ in }, ledger: GapLedger(history: nil)
+        ) { _ in }
+        let file = disk.makeFile(after: nil)
         func write(_ text: String, at position: Int64) {
             #expect(file.seek(to: position) && Array(text.utf8).withUnsafeBytes(file.write) == 0)
         }

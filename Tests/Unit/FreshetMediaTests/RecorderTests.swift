@@ -95,7 +95,7 @@ import Testing
         #expect(try pictures.sorted() == Contents(path).pictures.sorted())
         #expect(try sounds == Contents.times(path, 1).count)
         let index = try String(contentsOfFile: options.indexPath, encoding: .utf8)
-        #expect(index.hasPrefix("file,start,duration,bytes\n"))
+        #expect(index.hasPrefix("file,start,duration,bytes,time,missing,gaps\n"))
         #expect(index.split(separator: "\n").count == parts.count + 1)
     }
 

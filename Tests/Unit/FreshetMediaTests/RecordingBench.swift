@@ -26,10 +26,11 @@ final class RecordingBench {
     /// Records a file of two seconds, and returns its path.
     @discardableResult
     func add(_ text: String = "new", at seconds: Int = time(nil)) throws -> String {
-        try catalog.begin()
+        try catalog.begin(at: nil)
         let file = try files.next(at: seconds)
         try file.write(text: text)
-        try catalog.add(file, startMicroseconds: count * 2_000_000, durationMicroseconds: 2_000_000)
+        try catalog.add(
+            file, mark: RecordMark(), startMicroseconds: count * 2_000_000, durationMicroseconds: 2_000_000)
         count += 1
         return file.path
     }

@@ -176,6 +176,6 @@ import Testing
         try #require(
             setxattr(clips.path("i.csv"), "user.freshet.open-segment", note, note.utf8.count, 0) == 0)
         _ = try RecordingBench(options())
-        #expect(try text("i.csv").contains(path) && text("i.csv").hasSuffix(",188\n"))
+        #expect(try text("i.csv").contains(path) && text("i.csv").contains(",188,"))
     }
 }

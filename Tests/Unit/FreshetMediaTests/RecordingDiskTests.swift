@@ -12,14 +12,16 @@ import Testing
     private func disk(_ name: String) throws -> RecordingDisk {
         let options = Recorder.Options(path: clips.path(name))
         let files = try RecordingFiles(options) { _ in }
-        return try RecordingDisk(files, RecordingCatalog(options, isExact: true) { _ in }) { _ in }
+        return try RecordingDisk(
+            files, RecordingCatalog(options, isExact: true) { _ in }, ledger: GapLedger(history: nil)
+        ) { _ in }
     }
 
     /// A named pipe without a reader stands for a disk that does not even open a file.
     @Test func `half a minute at 8 Mbit/s waits for a disk that has stalled`() throws {
         try #require(mkfifo(clips.path("pipe.ts"), 0o600) == 0)
         var disk: RecordingDisk? = try self.disk("pipe.ts")
-        var file = disk?.makeFile()
+        var file = disk?.makeFile(after: nil)
         let second = (0..<1_000_000).map { UInt8(truncatingIfNeeded: $0 % 251) }
         for _ in 0..<30 { second.withUnsafeBytes { file?.append($0) } }
         #expect(disk?.isDone(waiting: .zero) == false)
@@ -36,7 +38,7 @@ import Testing
 
     @Test func `bytes that are written again replace those in the queue`() throws {
         let disk = try disk("a.mkv")
-        let file = disk.makeFile()
+        let file = disk.makeFile(after: nil)
         func write(_ text: String) { Array(text.utf8).withUnsafeBytes(file.append) }
         write("abcdef")
         #expect(file.seek(to: 1))

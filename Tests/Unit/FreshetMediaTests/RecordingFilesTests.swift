@@ -126,10 +126,12 @@ import Testing
             #expect(after.hasPrefix(kept.lastIndex(of: "\n").map { kept[...$0] } ?? ""))
             #expect(rows.last?.contains(name) == true && !after.contains("\0"), "\(after)")
             if index.hasSuffix(".csv") {
-                #expect(rows.first == "file,start,duration,bytes" && after.ranges(of: "file,").count == 1)
-                for cells in rows.dropFirst().map({ $0.split(separator: ",") }) {
+                #expect(whole.hasPrefix(rows[0] + "\n") && after.ranges(of: "file,").count == 1)
+                for cells in rows.dropFirst().map({
+                    $0.split(separator: ",", omittingEmptySubsequences: false)
+                }) {
                     let size = try Data(contentsOf: URL(filePath: String(cells[0]))).count
-                    #expect(cells.count == 4 && cells.last == "\(size)", "\(after)")
+                    #expect(cells.count == 7 && cells[3] == "\(size)", "\(after)")
                 }
             } else {
                 for row in rows { _ = try JSONSerialization.jsonObject(with: Data(row.utf8)) }

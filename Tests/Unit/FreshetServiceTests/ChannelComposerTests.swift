@@ -130,11 +130,12 @@ import Testing
         #expect(argument("index", of: "record", in: file) == "r/a-index.csv")
     }
 
-    @Test func `only a source that listens has no timeout`() throws {
-        func timeout(_ url: String) throws -> String? {
-            argument("timeout", of: "demux", in: try plan("source: '\(url)'"))
+    @Test func `a server has the timeout of the stage, unless the channel has one`() throws {
+        func timeout(_ settings: String) throws -> String? {
+            argument(
+                "timeout", of: "demux", in: try plan("source: 'http://127.0.0.1/radio.mp3', \(settings)"))
         }
-        #expect(try timeout("http://127.0.0.1/listen/radio.mp3?listeners=1") == "10")
-        #expect(try timeout("srt://127.0.0.1:9000?mode=listener") == "0")
+        #expect(try timeout("") == nil && timeout("to: 'rtp://239.77.1.1:5004'") == nil)
+        #expect(try timeout("timeout: 0") == "0" && timeout("timeout: 30") == "30")
     }
 }

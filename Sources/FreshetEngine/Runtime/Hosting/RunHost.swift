@@ -20,6 +20,8 @@ package final class RunHost: Sendable {
     }
     /// What its recordings tell viewers who rewind.
     let rewindIndex: RewindIndex?
+    /// What its recordings lack.
+    let gapHistory: GapHistory?
     /// What the input `publish:` reads.
     let publishPoint: PublishPoint?
     /// The name of the channel, if its viewers need a token. Its trees then admit only those.
@@ -54,8 +56,9 @@ package final class RunHost: Sendable {
     package init(
         board: StreamBoard, fileRule: FileRule, publishPoint: PublishPoint? = nil,
         closedChannel: String? = nil, sites: CurrentSites? = nil,
-        rewindIndex: RewindIndex? = nil
+        rewindIndex: RewindIndex? = nil, gapHistory: GapHistory? = nil
     ) {
+        self.gapHistory = gapHistory
         self.rewindIndex = rewindIndex
         self.sites = sites
         closed = Mutex(closedChannel)

@@ -95,7 +95,7 @@ final class StageSupervisor {
         let (random, now) = (context.random.split(by: 1), context.now)
         // A stage takes no packet from the pool before it is given one.
         nonisolated(unsafe) let pool = context.pool
-        let position = context.position
+        let (position, gaps) = (context.position, context.gaps)
         let made = Attempt()
         let make: @Sendable () -> Void = {
             made.result = Result { () throws(StageError) in
@@ -103,6 +103,7 @@ final class StageSupervisor {
                 let stage = try planned.kind.make(
                     arguments, StageContext(pool: pool, random: random, now: now))
                 stage.context.position = position
+                stage.context.gaps = gaps
                 stage.context.isInFilter = planned.isInFilter
                 try stage.start()
                 return stage
@@ -155,6 +156,7 @@ final class StageSupervisor {
     private func fail(_ error: StageError, context: inout StageContext) {
         (isFailing, probationDeadline) = (true, nil)
         releaseStage(context: &context)
+        if isSource { context.gaps?.report(.outage, before: MonotonicClock.now) }
         if isSource, error.message != health.failure {
             context.report(.notice("cannot play the source: \(error.message)"))
         }

@@ -85,6 +85,7 @@ final class CacheThread: @unchecked Sendable {
             }
             store.reader = input.state.reader
             let counts = write(to: store)
+            if limits != nil, let (epoch, first) = input.state.origin { store.noteOrigin(first, of: epoch) }
             let now = MonotonicClock.now
             if let (serial, request) = input.request.take() {
                 answer(request, serial: serial, from: store, now: now)
@@ -146,6 +147,7 @@ final class CacheThread: @unchecked Sendable {
         where stream.isEmpty || stored.stream == stream || stored.stream.isEmpty && limits == nil {
             guard var holding = stored.holding, holdings.count < HoldsMessage.holdingLimit else { continue }
             (holding.milliseconds, holding.began) = (stored.milliseconds, stored.began)
+            holding.origin = stored.origin
             holding.isLive = live == stored.epoch
             holdings.append(holding)
         }

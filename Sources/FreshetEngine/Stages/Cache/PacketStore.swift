@@ -147,6 +147,14 @@ final class PacketStore: PacketArchive {
         }
     }
 
+    /// The epoch has begun with the packet `first`.
+    func noteOrigin(_ first: Int64, of epoch: UInt32) {
+        guard let position = epochs.lastIndex(where: { $0.epoch == epoch }), epochs[position].origin == nil
+        else { return }
+        epochs[position].origin = first
+        saveInfo(at: position)
+    }
+
     private func saveInfo(at position: Int) {
         let info = openInfo(epochs[position].epoch, O_WRONLY | O_CREAT | O_NOFOLLOW)
         guard info >= 0 else { return }

@@ -14,6 +14,8 @@ struct StoredEpoch {
     var stream = ""
     /// When the cache first saw it, in Unix milliseconds.
     var began: Int64 = 0
+    /// The epoch's first packet, once that is known.
+    var origin: Int64?
     /// The packets that are in the files.
     var held = RangeSet<Int64>()
     /// Packets below this number have been evicted or are withheld, and are not stored again.
@@ -102,6 +104,7 @@ struct StoredEpoch {
             writer.object {
                 $0.member("stream", stream)
                 $0.member("began", began)
+                if let origin { $0.member("origin", origin) }
                 if isClosed { $0.member("closed", true) }
                 if openFrom > 0 { $0.member("openFrom", openFrom) }
             }
@@ -113,6 +116,7 @@ struct StoredEpoch {
             else { return }
             stream = (try? fields.string("stream")) ?? ""
             began = (try? fields.integer("began", in: 0...FeedRecord.numberLimit - 1)) ?? 0
+            origin = try? fields.integer("origin", in: 0...FeedRecord.numberLimit)
             isClosed = (try? fields.boolean("closed", default: false)) ?? false
             openFrom = (try? fields.integer("openFrom", in: 0...FeedRecord.numberLimit)) ?? 0
         }

@@ -32,11 +32,15 @@ public struct DemuxStage: Stage, ~Copyable {
                 StageParameter(
                     "start", .duration, default: "0", "the same as seek, but a bare number is milliseconds"),
                 StageParameter(
+                    "excerpt", .text, default: "",
+                    "the same as seek, or a time of day in a recording, such as 20:15 or 2030-05-17T20:15"),
+                StageParameter(
                     "duration", .seconds, default: "",
                     "end after so long, over all passes; left out: at the end"),
                 StageParameter(
                     "timeout", .seconds, default: "",
-                    "how long the source may be silent; 0 for ever; left out: 10 s for a server, for ever for a pipe"
+                    "how long the source may be silent; 0 for ever; left out: 10 s for a server, 8 s with reconnect, "
+                        + "for ever for a pipe"
                 ),
                 StageParameter(
                     "reconnect", .flag, default: "false",
@@ -116,6 +120,11 @@ public struct DemuxStage: Stage, ~Copyable {
         options.fillsTracks = arguments.flag("fill-tracks")
         options.subtitles = SubtitleChoice(arguments.text("subtitles"))
         options.start = try DemuxStage.start(arguments)
+        if case let text = arguments.text("excerpt"), !text.isEmpty {
+            guard options.start == .zero else { throw .usage("demux: give seek or excerpt, not both") }
+            _ = try ExcerptStart(text)
+            options.excerptStart = text
+        }
         options.duration = arguments.duration("duration").flatMap { $0 > .zero ? $0 : nil }
         options.timeout = arguments.duration("timeout") ?? options.timeout
         for pair in arguments.text("options").split(separator: ",") {

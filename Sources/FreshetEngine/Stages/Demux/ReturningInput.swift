@@ -12,6 +12,7 @@ struct ReturningInput: ~Copyable {
     /// Its duration is what is left to play.
     private var options: MediaInput.Options
     var returns: Bool
+    private let isHosted: Bool
     private let srtLog: SRTLog?
     private let listener: RTMPListener?
     /// Only for a source that is kept open and can be asked again: not a listener or a pipe.
@@ -36,6 +37,7 @@ struct ReturningInput: ~Copyable {
         self.listener = listener
         self.options = options
         self.returns = returns
+        self.isHosted = isHosted
         srtLog = FFmpegURL.log(for: options.location)
         let location = options.location
         let canReopen =
@@ -58,6 +60,10 @@ struct ReturningInput: ~Copyable {
     mutating func open(context: inout StageContext) throws(StageError) {
         attemptStart = MonotonicClock.now
         options.position = context.position
+        options.gaps = context.gaps
+        if options.timeout == nil, returns || isHosted {
+            options.patience = ConnectionPatience(awaitsCaller: URLParts.isListener(options.location))
+        }
         defer { listener?.report(to: &context) }
         do throws(StageError) {
             try listener?.listen()
@@ -65,6 +71,7 @@ struct ReturningInput: ~Copyable {
                 medium = try MediaInput(options)
             }
             if let watch { medium?.setWatch(watch) }
+            if let timing = medium?.timing { context.gaps?.timing = timing }
             retryTime = nil
         } catch {
             // The wait was ended to report why no stream arrives. It then begins again.
@@ -127,11 +134,13 @@ struct ReturningInput: ~Copyable {
         let hasMore = try medium.read(into: &output, context: &context)
         isIdle = medium.isIdle
         pauseEnd = medium.retryTime
+        if let watch { options.patience?.isVideoAlone = watch.isVideoAlone }
         options.duration = medium.remaining
         self.medium = consume medium
         if output.count > given, pauseEnd == nil { greet(context: &context) }
         if hasMore, let stop = watch?.takeStop() {
             context.report(.notice("\(options.location): \(stop); reopening it"))
+            context.gaps?.report(.outage, before: MonotonicClock.now)
             self.medium = nil
             retryTime = context.now
         }
@@ -143,7 +152,11 @@ struct ReturningInput: ~Copyable {
     {
         // What is wrong with the command does not become right by waiting.
         guard returns, reason.kind == .failure else { throw reason }
-        if !isMissed { context.report(.notice("\(reason.message); waiting for it")) }
+        if !isMissed {
+            context.report(.notice("\(reason.message); waiting for it"))
+            let hasLeft = options.publishPoint?.status.hasEndedInOrder == true
+            context.gaps?.report(hasLeft ? .pause : .outage, before: MonotonicClock.now)
+        }
         isMissed = true
         // It is no fault that a publisher leaves.
         if options.publishPoint == nil, !wasOpen { context.problem = reason.message }

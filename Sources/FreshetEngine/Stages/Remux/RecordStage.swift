@@ -55,6 +55,7 @@ public struct RecordStage: Stage, ~Copyable {
     }
 
     private let recorder: Recorder
+    private let isInChannel: Bool
     private var retry: Instant?
 
     /// A stage with the given parameters; reserves its files and changes nothing on disk.
@@ -64,6 +65,7 @@ public struct RecordStage: Stage, ~Copyable {
         if let host = arguments.host {
             options.keepsExisting = true
             options.fileRule = host.fileRule
+            options.gapHistory = host.gapHistory
             options.onComplete = { host.add($0) }
         } else if options.writesSidecars {
             throw .usage("record: rewind works only in a channel of freshet serve")
@@ -78,6 +80,7 @@ public struct RecordStage: Stage, ~Copyable {
             options.onWrite = { health.writeCount.add(1, ordering: .relaxed) }
         }
         options.rewindIndex = arguments.host?.rewindIndex
+        isInChannel = arguments.host != nil
         recorder = try Recorder(options)
     }
 
@@ -123,7 +126,10 @@ public struct RecordStage: Stage, ~Copyable {
     }
 
     /// Opens and locks the files whose names are known.
-    public mutating func start(context: inout StageContext) throws(StageError) { try recorder.open() }
+    public mutating func start(context: inout StageContext) throws(StageError) {
+        if isInChannel { recorder.skipEarlierGaps(of: context.gaps) }
+        try recorder.open()
+    }
 
     /// Writes what comes; leaves what a slow disk has no space for.
     public mutating func process(

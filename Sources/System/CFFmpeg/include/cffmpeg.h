@@ -20,6 +20,7 @@
 #include <libavutil/display.h>
 #include <libavutil/log.h>
 #include <libavutil/opt.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -171,6 +172,29 @@ void cffmpeg_take_log(char *_Nonnull text, size_t capacity);
 
 /// How many RTP packets FFmpeg has found missing on this thread since the last call.
 long cffmpeg_take_lost_count(void);
+
+/// An HLS or DASH demuxer has left out a segment, has got only a part of one, or has given up a playlist.
+static const int CFFMPEG_SEGMENT_MISSED = 1, CFFMPEG_SEGMENT_BROKEN = 2, CFFMPEG_SEGMENTS_STOPPED = 4;
+
+/// This thread reads from `input` until the next call. If that is HLS or DASH, its faults are noted. The DASH demuxer lets
+/// nobody open its segments or give them options, so a request is told here to be repeated when it fails.
+void cffmpeg_watch_segments(const AVFormatContext *_Nullable input);
+
+/// Those of the `wanted` faults that this thread has met since the last call.
+int cffmpeg_take_segment_faults(int wanted);
+void cffmpeg_add_segment_faults(int faults);
+
+/// The numeric address and the port of a TCP server.
+struct cffmpeg_peer {
+    char host[100], port[20];
+};
+
+/// The server that FFmpeg has last connected to on this thread since the last call; empty if there is none.
+struct cffmpeg_peer cffmpeg_take_peer(void);
+
+/// Makes this process's connections to `peer` fail when that has not answered TCP's keepalive for `seconds`. FFmpeg has
+/// no option for it, and does not tell its sockets. Returns false if there is no such connection.
+bool cffmpeg_keep_alive(const struct cffmpeg_peer *_Nonnull peer, int seconds);
 
 /// Ends every blocking call of this process that waits in FFmpeg or in `cffmpeg_wait_readable`.
 /// Async-signal-safe.
