@@ -54,6 +54,7 @@ class Dashboard(ExitStack):
                     for n in range(1, 1001)}
         channels |= {name: {"source": f"missing-{name}.ts"} for name in BROKEN}
         channels["c850"] = {"source": CLIP, "loop": True, "title": "Evening News"}
+        channels["c999"] = {"source": f"udp://{HOST}:5004", "record": "kept.ts", "title": "Kept"}
         with open(os.path.join(self.folder, "service.json5"), "w") as file:
             json.dump({"listen": f"{HOST}:8080", "api": {"token": TOKEN}, "channels": channels}, file)
 
@@ -183,6 +184,20 @@ def disconnect(page):
             assert time.monotonic() < deadline, "the viewer is still connected"
 
 
+def gaps(page):
+    """A recording is called whole until packets are lost."""
+    with open(CLIP, "rb") as file:
+        stream = file.read()
+    page.browser.evaluate("location.hash = 'c999'")
+    page.expect("text('#title') == 'Kept' && text('#gap-summary') == 'The recording is whole.'")
+    with socket.socket(type=socket.SOCK_DGRAM) as link:
+        for number, offset in enumerate(range(0, len(stream), 1316)):
+            if not 100 <= number < 110:
+                link.sendto(stream[offset:offset + 1316], (HOST, 5004))
+                time.sleep(0.005)
+    page.expect("text('#gap-summary').startsWith('1 gap') && text('#gap-list').includes('Packets were lost.')")
+
+
 def survive(page):
     """The page says that the service is away, and shows the added channel when it is back. Then that is removed."""
     page.service.kill()
@@ -206,5 +221,5 @@ if __name__ == "__main__":
     set_up_network()
     with Dashboard(os.path.abspath(sys.argv[1])) as opened:
         opened.start()
-        for step in (trouble_first, search, change, disconnect, survive):
+        for step in (trouble_first, search, change, disconnect, survive, gaps):
             step(opened)

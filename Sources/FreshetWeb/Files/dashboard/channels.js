@@ -30,6 +30,7 @@ import { overviewPath } from "./query.js";
  * @property {boolean} tree
  * @property {string} [join]
  * @property {Output[]} outputs
+ * @property {import("./model.js").Gaps} [gaps]
  * @property {number} clients
  * @property {number} restarts
  * @property {number} loss
@@ -128,6 +129,7 @@ export function describeChannel(channel, base) {
     ),
     health: channel.health,
     outputs: channel.outputs,
+    gaps: channel.gaps,
     viewerCount: channel.clients,
     isPlayable: http,
     hasPeers: channel.peers,

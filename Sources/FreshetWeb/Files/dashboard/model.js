@@ -40,6 +40,7 @@
  */
 
 /** @typedef {{ id: string, to: string, state: string, error: string, bytes: number, failures: number }} Output */
+/** @typedef {{ count: number, missing: number, recent: { time: string | null, duration: number, cause: string }[] }} Gaps */
 
 /**
  * What the panel shows.
@@ -56,6 +57,7 @@
  * @property {string[][]} [renditions]
  * @property {Record<string, number>} [health]
  * @property {Output[]} [outputs]
+ * @property {Gaps} [gaps]
  * @property {number} [viewerCount]
  * @property {boolean} [hasPeers]
  * @property {boolean} [isPlayable]

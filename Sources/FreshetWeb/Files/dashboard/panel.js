@@ -8,7 +8,7 @@ import { html, setText } from "../player/page.js";
 import { Plots } from "./plots.js";
 import { Poller } from "./poller.js";
 import { Preview } from "./preview.js";
-import { ClipForm, showSpans } from "./recording.js";
+import { ClipForm, showGaps, showSpans } from "./recording.js";
 import { showAudience, showLog, showOutputs } from "./sections.js";
 import { Viewers } from "./viewers.js";
 
@@ -133,6 +133,7 @@ export class Panel {
     byId("health").hidden = !detail.health;
     setFacts(byId("indicators"), this.#health.describe(detail.health ?? {}, performance.now() / 1000));
     showOutputs(detail.outputs ?? []);
+    showGaps(detail.gaps);
     showLinks(detail.links ?? [], detail.isClosed ?? false, this.#link);
     const following = byId(detail.hasPeers ? "live" : "tree-sites");
     if (byId("sites").nextElementSibling !== following) following.before(byId("sites"));

@@ -1,12 +1,39 @@
 // @ts-check
-// A channel's recorded spans, each with its replay and its MP4 file, and a clip between two times.
+// A channel's recorded spans, each with its replay and its MP4 file, a clip between two times, and the recording's gaps.
 import { messageOf, request } from "./api.js";
-import { byId, setChildren, setNote } from "./elements.js";
-import { clock, localTime, size } from "./format.js";
+import { byId, setChildren, setNote, setTable } from "./elements.js";
+import { clock, counted, localTime, size } from "./format.js";
 import { html, setText } from "../player/page.js";
 
 /** @import { ViewersLink } from "./links.js" */
+/** @import { Gaps } from "./model.js" */
 /** @typedef {{ from: string, to: string, backup?: boolean }} Span */
+
+/** @type {Record<string, string>} */
+const CAUSES = {
+  loss: "Packets were lost.",
+  scrambled: "The stream was scrambled.",
+  cut: "The stream was cut short.",
+  segment: "A segment was not fetched.",
+  outage: "The source was away.",
+  restart: "The recorder did not run.",
+};
+
+/** @param {number} seconds */
+const gapLength = (seconds) => seconds < 600 ? `${Math.max(0.1, seconds).toFixed(1)} s` : clock(seconds);
+
+/** @param {Gaps} [gaps] Only a channel that records has them. */
+export function showGaps(gaps) {
+  byId("gaps").hidden = !gaps;
+  if (!gaps) return;
+  const missing = gaps.missing > 0 ? `, ${gapLength(gaps.missing)} missing` : "";
+  setText(byId("gap-summary"), gaps.count === 0 ? "The recording is whole." : `${counted(gaps.count, "gap")}${missing}.`);
+  byId("gap-summary").classList.toggle("bad", gaps.count > 0);
+  const rows = gaps.recent.map(({ time, duration, cause }) =>
+    [time ? localTime(time) : "", duration > 0 ? gapLength(duration) : "unknown", CAUSES[cause] ?? cause]
+  );
+  setTable(byId("gap-list"), rows.reverse());
+}
 
 /**
  * The URLs of `span` at the viewers' `page`, with that page's token.
