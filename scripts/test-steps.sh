@@ -192,11 +192,13 @@ step-subtitles-core() { unshare -Urnm Tests/System/Subtitles/pages.py "$release_
 step-recording() {
     local folder=Tests/System/Recording name
     $folder/power_cut.py "$release_program" 1 100 && $folder/retention.py "$release_program" 1 200 || return
-    for name in players rewind promises files day; do $folder/$name.py "$release_program" || return; done
+    $folder/gaps.py "$release_program" 1 200 || return
+    for name in players rewind promises files stored inputs day; do $folder/$name.py "$release_program" || return; done
 }
 step-recording-core() {
     Tests/System/Recording/power_cut.py "$release_program" 1 10 &&
         Tests/System/Recording/retention.py "$release_program" 1 16 &&
+        Tests/System/Recording/gaps.py "$release_program" 1 12 && Tests/System/Recording/stored.py "$release_program" &&
         Tests/System/Recording/rewind.py "$release_program" a_clip_and_a_replay_have_the_span damage_is_skipped_and_told
 }
 step-protection() {

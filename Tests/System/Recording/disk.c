@@ -4,7 +4,9 @@
 // DISK_STOP_AT  the process is killed before the operation of this number
 // DISK_TRASH    keeps what is deleted, since a power cut may bring it back
 // DISK_STALL    operations wait while this file exists
+// DISK_SPACE    the disk is full after so many bytes
 #define _GNU_SOURCE
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
@@ -19,7 +21,7 @@
 #include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static long count;
+static long count, written;
 
 // True if `path` is on this disk. The operation on it may then begin, and must call `end`.
 static bool begin(const char *path) {
@@ -67,8 +69,16 @@ int open(const char *path, int flags, ...) {
 ssize_t write(int descriptor, const void *bytes, size_t length) {
     char path[PATH_MAX];
     bool is_own = begin(path_of(descriptor, path));
+    const char *space = is_own ? getenv("DISK_SPACE") : NULL;
+    if (space != NULL && length > 0 && written == atol(space)) {
+        end(-1, "write", path, 0, 0);
+        errno = ENOSPC;
+        return -1;
+    }
+    if (space != NULL && (long)length > atol(space) - written) length = (size_t)(atol(space) - written);
     long result = syscall(SYS_write, descriptor, bytes, length);
     if (!is_own) return result;
+    if (result > 0) written += result;
     long position = lseek(descriptor, 0, SEEK_CUR);
     return end(result, "write", path, position - result, position);
 }

@@ -95,7 +95,7 @@ def listed(index):
     for line in text.split("\n")[:-1]:
         if line.startswith("{"):
             yield pathlib.Path(json.loads(line)["file"]), json.loads(line)["bytes"]
-        elif line != "file,start,duration,bytes":
+        elif not line.startswith("file,start,"):
             yield pathlib.Path(line.split(",")[0]), int(line.split(",")[3])
 
 

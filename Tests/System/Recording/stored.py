@@ -1,0 +1,189 @@
+#!/usr/bin/env python3
+"""Checks what a recording says of its gaps, and cuts parts out of it. usage: stored.py PROGRAM [CASE...]"""
+
+import csv
+import datetime
+import json
+import pathlib
+import re
+import shutil
+import signal
+import sys
+import time
+
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).parent.parent / "Protection"))
+from gaps import checksums  # noqa: E402
+from live import DEADLINE_SECONDS, main  # type: ignore[import]  # noqa: E402
+from rewind import RECORD, log  # type: ignore[attr-defined]  # noqa: E402
+from service import API_TOKEN  # type: ignore[import]  # noqa: E402
+from sources import FRAME_RATE, frames_of  # noqa: E402
+from timeshift import GOP, SOURCE, Sender, clip, sent_times, text  # type: ignore[import]  # noqa: E402
+
+# The program runs in this zone, which is not a whole number of hours from UTC.
+ZONE, ZONE_NAME = datetime.timezone(datetime.timedelta(hours=5, minutes=45)), "XXX-5:45"
+
+
+def freshet(live, *words):
+    """The exit status, and all that the program has said."""
+    done = live.run("env", f"TZ={ZONE_NAME}", live.program, *words)
+    return done.returncode, (done.stdout + done.stderr).decode()
+
+
+def local(moment, form="%Y-%m-%d %H:%M:%S"):
+    return datetime.datetime.fromtimestamp(moment, ZONE).strftime(form)
+
+
+def gap_lines(said):
+    return re.findall("^gap at .*", said, re.MULTILINE)
+
+
+def send(live, sender, seconds):
+    count = len(sender.times) + seconds / GOP
+    sender.start()
+    live.wait("the stream", lambda: len(sender.times) >= count)
+    sender.stop()
+
+
+def show(live, name, seconds=20):
+    """Its pictures differ from each other, and each second begins with a keyframe."""
+    made = live.run("ffmpeg", *(f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE} -f lavfi -i sine=r=48000 -t {seconds} "
+                                f"-vf noise=alls=20:allf=t -c:v mpeg2video -g {FRAME_RATE} -sc_threshold 1000000000 -c:a aac").split(), name)
+    assert made.returncode == 0, made.stderr
+    return checksums(live.folder / name)[0]
+
+
+def a_programme_is_cut_by_the_clock(live):
+    """The recording has an outage, and a restart. The pictures say when they were sent."""
+    sender, silences = Sender(live), []
+    for lengths in [(8, 6), (6,)]:
+        recorder = live.start(live.program, "record", SOURCE, "tv/%05d.ts", "--segment", "4s", "--index", "tv/index.csv")
+        live.wait("the recorder", lambda: ":138C " in pathlib.Path("/proc/net/udp").read_text())
+        for seconds in lengths:
+            send(live, sender, seconds)
+            silences.append(time.time())
+            time.sleep(4)
+        recorder.send_signal(signal.SIGINT)
+        assert recorder.wait(DEADLINE_SECONDS) == 0
+    times = sender.times
+    for path in "tv", "tv/index.csv":
+        status, said = freshet(live, "check", path)
+        assert status == 3 and len(gap_lines(said)) == 2, said
+        assert any(f"covers {local(times[0] + error)} to" in said for error in (-1, 0, 1)), said
+        for line, moment, cause in zip(gap_lines(said), silences, ["source was away", "recorder did not run"], strict=False):
+            assert cause in line and any(local(moment + error) in line for error in (-1, 0, 1)), (line, local(moment))
+
+    def cut(start, form, seconds, name):
+        start = int(start)
+        status, said = freshet(live, "record", "tv", name, "--start", local(start, form), "--duration", f"{seconds}s")
+        seen = sent_times((live.folder / name).read_bytes())
+        needed = [each for each in times if start + GOP <= each < start + seconds - 2 * GOP]
+        assert set(needed) <= set(seen) and start - 3 * GOP < seen[0] and seen[-1] < start + seconds + GOP, (start, seen, times)
+        assert seen == sorted(set(seen))
+        return status, said.splitlines()[-1]
+
+    assert cut(times[0] + 2.5, "%Y-%m-%d %H:%M:%S", 4, "a.mkv") == (0, "freshet: a.mkv is whole")
+    status, line = cut(silences[0] - 3, "%Y-%m-%dT%H:%M:%S", 10, "b.mp4")
+    assert status == 3 and "incomplete: 1 gap" in line, line
+    status, line = cut(silences[0] - 3, "%Y-%m-%dT%H:%M:%S+05:45", 21, "c.ts")
+    assert status == 3 and "incomplete: 2 gaps" in line, line
+    assert len(gap_lines(freshet(live, "check", "c.ts")[1])) == 2
+    # So soon after midnight, a time of day could also be an offset.
+    if local(times[0], "%H:%M") not in ("23:59", "00:00"):
+        assert cut(times[-1] - 4, "%H:%M:%S", 3, "d.mkv")[0] == 0
+    status, said = freshet(live, "record", "tv", "e.mkv", "--start", local(times[0] - 7200), "--duration", "1min")
+    assert status == 2 and "which covers" in said and not (live.folder / "e.mkv").exists(), said
+
+
+def a_part_is_copied_from_an_offset(live):
+    pictures = show(live, "in.ts")
+    for kind in "ts", "mkv", "mp4":
+        assert freshet(live, "record", "in.ts", f"{kind}/%03d.{kind}", "--segment", "3s", "--index", f"{kind}/i.jsonl")[0] == 0
+        # A copy without extended attributes and without its index is one recording too.
+        shutil.copytree(live.folder / kind, live.folder / f"{kind}-copy", copy_function=shutil.copyfile,
+                        ignore=shutil.ignore_patterns("*.jsonl"))
+        for number, source in enumerate([kind, f"{kind}/i.jsonl", f"{kind}-copy", "in.ts"]):
+            name = f"{kind}{number}.mkv"
+            status, said = freshet(live, "record", source, name, "--start", "7.5", "--duration", "6s")
+            got = checksums(live.folder / name)[0]
+            assert status == 0 and got == pictures[7 * FRAME_RATE:][:len(got)], (source, said)
+            assert 6 * FRAME_RATE <= len(got) <= 7 * FRAME_RATE, (source, len(got))
+        status, said = freshet(live, "record", kind, "late.mkv", "--start", "1h")
+        assert status != 0 and len(said.splitlines()) == 1, said
+
+
+def check_finds_the_gaps_of_any_file(live):
+    show(live, "whole.ts")
+    frames = frames_of((live.folder / "whole.ts").read_bytes())
+    (live.folder / "hole.ts").write_bytes(b"".join(frames[:5 * FRAME_RATE] + frames[8 * FRAME_RATE:]))
+    (live.folder / "short.ts").write_bytes(b"".join(frames)[:-1000])
+    for kind in "mkv", "mp4":
+        assert live.run("ffmpeg", "-i", "whole.ts", "-c", "copy", f"whole.{kind}").returncode == 0
+    assert live.run("ffmpeg", *"-copyts -i hole.ts -c copy hole.mkv".split()).returncode == 0
+    for name in "whole.ts", "whole.mkv", "whole.mp4":
+        status, said = freshet(live, "check", name)
+        assert status == 0 and said.endswith(f"{name} is whole\n"), said
+    for name in "hole.ts", "hole.mkv":
+        status, said = freshet(live, "check", name)
+        assert status == 3 and len(gap_lines(said)) == 1 and re.search(r"at 0:00:0[45] for (2\.[89]|3\.[012]) s", said), said
+    assert freshet(live, "check", "short.ts")[0] == 3
+
+    assert freshet(live, "record", "whole.ts", "r/%03d.ts", "--segment", "3s", "--index", "r/i.csv")[0] == 0
+    assert freshet(live, "check", "r")[0] == 0
+    # Retention deletes from the oldest on, which is no gap.
+    (live.folder / "r/001.ts").unlink()
+    assert freshet(live, "check", "r")[0] == 0
+    (live.folder / "r/004.ts").unlink()
+    for _ in range(2):
+        status, said = freshet(live, "check", "r")
+        assert status == 3 and len(gap_lines(said)) == 1 and "005.ts" in gap_lines(said)[0], said
+        (live.folder / "r/i.csv").unlink(missing_ok=True)
+
+
+def a_channel_tells_its_gaps(live):
+    """The index, the hook and the API have the same gaps. The segment that is open in a crash can be replayed."""
+    hook = '[ $FRESHET_EVENT != segment ] || echo "$FRESHET_FILE,$FRESHET_TIME,$FRESHET_MISSING,$FRESHET_GAPS" >> hooked'
+    channel = {"source": SOURCE, "rewind": "1h", "record": RECORD | {"segment": "10min", "index": "index.csv"}, "hook": hook}
+    sender = Sender(live)
+    service = live.serve({"channels": {"c": channel}})
+    send(live, sender, 4)
+    assert live.channel("c")["gaps"] == {"count": 0, "missing": 0, "recent": []}
+    left = time.time()
+    time.sleep(5)
+    send(live, sender, 6)
+    gaps = live.channel("c")["gaps"]
+    assert gaps["count"] == 1 and gaps["recent"][0]["cause"] == "outage" and gaps["missing"] > 4, gaps
+    assert text(left - 2) < gaps["recent"][0]["time"] < text(left + 2), (gaps, text(left))
+    live.wait("the disk", lambda: sender.times[-3] in sent_times(max(live.folder.glob("segments/*.ts")).read_bytes()))
+    service.kill()
+    service.wait()
+    before = list(sender.times)
+    (live.folder / "log").write_text("")
+    service = live.serve({"channels": {"c": channel}})
+    send(live, sender, 3)
+    status, movie = clip(live, before[-8], before[-3])
+    assert status == 200 and set(before[-7:-4]) <= set(sent_times(movie))
+    assert [gap["cause"] for gap in live.channel("c")["gaps"]["recent"]] == ["restart"]
+    service.terminate()
+    assert service.wait(DEADLINE_SECONDS) == 0
+    with open(live.folder / "index.csv") as file:
+        rows = [",".join(row[name] for name in ("file", "time", "missing", "gaps")) for row in csv.DictReader(file)]
+    assert sorted((live.folder / "hooked").read_text().splitlines()) == rows and len(rows) == len(list(live.folder.glob("segments/*.ts")))
+    status, said = freshet(live, "check", "segments")
+    assert status == 3 and len(gap_lines(said)) == 2 and "keyframes" not in said, said
+
+
+def an_unclear_limit_refuses_only_its_channel(live):
+    old = live.folder / "segments/00001.ts"
+    old.parent.mkdir()
+    old.write_bytes(b"G" * 188)
+    live.serve({"channels": {"a": {"source": SOURCE, "record": RECORD | {"keep": 7}}, "b": {"source": "udp://127.0.0.1:5006"}}})
+    assert "7d" in log(live) and old.exists()
+    listed = json.loads(live.request("/api/channels", token=API_TOKEN)[1])["channels"]
+    assert [channel["name"] for channel in listed if channel["state"] != "failed"] == ["b"], listed
+    assert freshet(live, "check", "service.json5")[0] == 2
+
+
+if __name__ == "__main__":
+    sys.exit(main([a_programme_is_cut_by_the_clock, a_part_is_copied_from_an_offset, check_finds_the_gaps_of_any_file,
+                   a_channel_tells_its_gaps, an_unclear_limit_refuses_only_its_channel]))
