@@ -165,20 +165,24 @@ final class RecordingCatalog {
                 && (options.retention.isSet || $0.file.modificationTime ?? 0 >= written)
         }
         var unplayable: [RecordedFile] = []
-        var files: [RecordedFile] = []
         var cutShort: [RecordedFile] = []
+        // A file's mark lacks the gap since the run before it.
+        var recording = StoredRecording(name: "", files: [last].compactMap { $0 })
+        var former = last.flatMap { RecordMark(of: $0.path, byteCount: $0.byteCount) }
         for (file, mark) in found {
-            if mark.milliseconds != nil {
-                files.append(file)
-            } else if let repaired = repair(file, begunAt: Int64(mark.startSeconds) * 1000) {
-                cutShort.append(repaired)
-                files += cutShort.suffix(1)
-            } else {
+            let isCutShort = mark.milliseconds == nil
+            guard let playable = isCutShort ? repair(file, begunAt: Int64(mark.startSeconds) * 1000) : file
+            else {
                 report(
                     "\(file.path) was cut short in an earlier run and cannot be played, so it is not listed")
                 unplayable.append(file)
+                continue
             }
+            let record = RecordMark(of: playable.path, byteCount: playable.byteCount)
+            recording.append(playable, mark: record, former: exchange(&former, with: record))
+            if isCutShort { cutShort += recording.files.suffix(1) }
         }
+        let files = Array(recording.files.dropFirst(last == nil ? 0 : 1))
         if files.isEmpty { return unplayable }
         do throws(StageError) { try index.add(earlier: files) } catch {
             // On a full disk, retention must still get to delete files.

@@ -34,7 +34,7 @@ struct StoredRecording {
         for file in files {
             for gap in file.gaps where offset + gap.to > 0 || gap.cause == .loss || gap.cause == .segment {
                 // A file is cut short when its recorder stops.
-                if gap.cause == .restart, let last = all.last, last.gap.cause == .cut,
+                if gap.cause == .restart || gap.cause == .cut, let last = all.last, last.gap.cause == .cut,
                     last.offset + last.gap.to >= offset
                 {
                     all.removeLast()
@@ -99,8 +99,9 @@ struct StoredRecording {
         let length = file.time.flatMap { start in end.map { max(0, start - $0) } }
         let isSameRun = mark != nil && mark?.run == former?.run
         let isDeleted = gone != nil || isSameRun && mark?.number != (former?.number ?? 0) + 1
+        let isNewRun = mark != nil && (former == nil ? mark?.number == 1 : !isSameRun)
         // A file that was recorded twice lacks nothing.
-        guard isDeleted || mark != nil && !isSameRun && length != nil else { return }
+        guard isDeleted || isNewRun && length != nil else { return }
         file.gaps.removeAll { $0.to == 0 }
         let time = file.time == nil ? nil : end
         file.gaps.insert(
