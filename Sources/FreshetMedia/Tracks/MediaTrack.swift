@@ -194,6 +194,11 @@ final class MediaTrack: @unchecked Sendable {
     /// The part of the extradata that a decoder needs. FLAC's STREAMINFO also has the file's length and checksum.
     private var configuration: [UInt8] {
         let bytes = extradata
+        if let video = VideoHeaders(codec, extradata: bytes),
+            let units = bytes.withUnsafeBytes(video.distinctUnits)
+        {
+            return [UInt8(video.lengthByteCount)] + units.joined(separator: [0, 0, 1])
+        }
         guard codec == AV_CODEC_ID_FLAC, bytes.count == 34 else { return bytes }
         return Array(bytes[..<4] + bytes[10..<13]) + [bytes[13] & 0xF0]
     }
