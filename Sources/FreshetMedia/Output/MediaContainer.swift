@@ -32,7 +32,7 @@ struct MediaContainer {
         (MediaContainer(name: "aac", muxerName: "adts", settings: []), ["aac", "adts"]),
         (MediaContainer(name: "ac3", muxerName: "ac3", settings: []), ["ac3"]),
         (
-            MediaContainer(name: "ogg", muxerName: "ogg", settings: []),
+            MediaContainer(name: "ogg", muxerName: "ogg", settings: [("page_duration", "100000")]),
             ["ogg", "opus", "oga"]
         ),
     ]

@@ -15,6 +15,8 @@ struct FrameScanner {
         /// True when this scan has passed a PMT, so that the tables of `finder` are the current ones.
         var followsTables: Bool
         var finder: KeyframeFinder
+        /// True when the leading stream may have paused before it, as a still screen does.
+        var mayHavePaused: Bool
     }
 
     let bytes: MediaBytes
@@ -55,17 +57,25 @@ struct FrameScanner {
         var finder = finder
         let filter = makeFilter?()
         var goesOn = true
+        var played = PlayedTime()
         func take(_ bytes: RawSpan, at offset: Int64) {
-            guard goesOn, let packet = TSPacket(parsing: bytes),
-                let header = finder.take(packet, bytes: bytes),
-                let time = header.time
-            else { return }
+            guard goesOn, let packet = TSPacket(parsing: bytes) else { return }
+            guard let header = finder.take(packet, bytes: bytes), let time = header.time else {
+                if packet.flags.contains(.startsUnit),
+                    let time = PESHeader(leniently: packet, bytes: bytes)?.time
+                {
+                    played.take(otherTime: time, of: packet.pid, isReference: false)
+                }
+                return
+            }
+            defer { played.take(frameTime: time, of: packet.pid) }
             goesOn = body(
                 Frame(
                     offset: offset, time: time,
                     delay: PlayedTime.step(from: time, to: header.presentationTime ?? time),
                     isKeyframe: finder.isKeyframe(packet, bytes: bytes, header: header),
-                    followsTables: finder.reader.mapCount > self.finder.reader.mapCount, finder: finder))
+                    followsTables: finder.reader.mapCount > self.finder.reader.mapCount, finder: finder,
+                    mayHavePaused: finder.mayHavePaused || played.isLeadingStopped))
         }
         forEachPacket(from: offset, byteCount: byteCount) { packet, offset in
             if let filter { filter.filter(packet) { take($0, at: offset) } } else { take(packet, at: offset) }

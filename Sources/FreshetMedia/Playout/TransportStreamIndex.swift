@@ -115,7 +115,7 @@ struct TransportStreamIndex {
         scanner.scan(from: from.offset == marks[0].offset ? 0 : from.offset, byteCount: .max) { frame in
             var mark = Mark(offset: frame.offset, time: frame.time)
             let step = Self.step(from: last, to: mark)
-            let isJump = !isSteady && PlayedTime.isJump(step, mayHavePaused: frame.finder.mayHavePaused)
+            let isJump = !isSteady && PlayedTime.isJump(step, mayHavePaused: frame.mayHavePaused)
             mark.played = last.played + (isJump ? lastDuration : step)
             last = mark
             hasArrived = mark.played > target + Self.second / 1000

@@ -169,7 +169,14 @@ final class FrameRecording: FrameWriter {
         if alignment?.hasPassed() == true || part.isFull { part.cutRequest = part.cutRequest ?? decode }
         let hasLength = options.segmentMicroseconds > 0 && !options.isAligned
         let due = min(part.cutRequest ?? .max, hasLength ? part.start + options.segmentMicroseconds : .max)
-        return decode - (sample.isKeyframe ? 0 : FrameRecording.keyframeTimeout) >= due
+        // A file ends with its last frame, so it would lose the length of a still screen before the cut.
+        if decode >= due, part.stillEnd == nil, followsStill(at: decode, in: part) { part.stillEnd = decode }
+        let earliest = max(due, part.stillEnd.map { $0 + 1 } ?? due)
+        return decode - (sample.isKeyframe ? 0 : FrameRecording.keyframeTimeout) >= earliest
+    }
+
+    private func followsStill(at decode: Int64, in part: MuxedFile) -> Bool {
+        decode - part.end > 1_000_000 && !format.tracks.contains(where: \.isAudio)
     }
 
     /// False for a picture that is left out, since it cannot be decoded.
@@ -206,7 +213,7 @@ final class FrameRecording: FrameWriter {
     }
 
     private func put(_ sample: Sample, until end: Int64, in part: MuxedFile) throws(StageError) {
-        part.end = max(part.end, end)
+        if part.muxer.takes(track: sample.track) { part.end = max(part.end, end) }
         part.frameByteCount += Int64(sample.bytes.count)
         try part.muxer.write(sample)
         report(part.muxer)
@@ -244,6 +251,7 @@ final class FrameRecording: FrameWriter {
 
     /// Opens the next segment. Older ones than `part` are completed, unless a running video is still written to them.
     private func cut(after part: MuxedFile, at decode: Int64) throws(StageError) -> MuxedFile {
+        if followsStill(at: decode, in: part) { part.end = decode }
         try completeBeforeCut()
         let next = try open(
             at: decode,

@@ -10,6 +10,8 @@ final class MuxedFile {
     var end: Int64
     /// When an earlier cut than the segment's length was requested.
     var cutRequest: Int64?
+    /// Where a still screen has ended, during which the cut became due.
+    var stillEnd: Int64?
     /// It is nearly as large as a file may be.
     var isFull = false
     /// The size of the frames that the muxer was given.
