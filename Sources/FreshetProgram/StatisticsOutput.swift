@@ -31,8 +31,9 @@ struct StatisticsOutput {
         do throws(StageError) {
             let reservation = try OutputReservation.forText(
                 path: path, policy: policy, kind: "a file of statistics"
-            ) {
-                $0.hasPrefix("{\"seconds\":")
+            ) { head in
+                let rest = head.trimmingPrefix("{\"seconds\":").drop { $0.isNumber || $0 == "." }
+                return ["bytes", "final", "cpuSeconds"].contains { rest.hasPrefix(",\"\($0)\":") }
             }
             self.reservation = reservation
             if !exists || status.st_mode & S_IFMT == S_IFREG {

@@ -50,7 +50,9 @@ extension CommandSyntax {
     /// How durations and rates are written, and what a bare number means for which option.
     private var values: HelpSection {
         func names(_ kinds: StageParameter.Kind...) -> String {
-            options.filter { kinds.contains($0.parameter.kind) }.map { "--" + $0.name }.joined(
+            options.filter {
+                kinds.contains($0.parameter.kind) && !$0.parameter.traits.contains(.retentionLimit)
+            }.map { "--" + $0.name }.joined(
                 separator: ", ")
         }
         let units = [("milliseconds", names(.duration, .latency)), ("seconds", names(.seconds))]
