@@ -41,6 +41,8 @@ package struct StreamGaps: Sendable {
         case live
         /// It is live, and comes in segments.
         case segmented
+        /// It comes from the network, but an unknown time after it was sent.
+        case past
         /// It is read as fast as it is taken.
         case stored
     }

@@ -73,6 +73,7 @@ package struct Receiver: ~Copyable {
         (node, ledger, peers.credential, hasLeft, outage) = (nil, nil, nil, false, OutageDetector())
         if isTree || peers.feed != nil, configuration.takesPackets {
             let fetch = configuration.fetch
+            if fetch.from != nil { context.gaps?.timing = .past }
             ledger = DeliveryLedger(
                 firstEpoch: firstEpoch, latency: fetch.latency, wantsPast: fetch.from == .earliest)
         }
