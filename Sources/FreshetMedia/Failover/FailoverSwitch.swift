@@ -41,9 +41,9 @@ package final class FailoverSwitch {
     /// The tracks of the primary when it was last on air.
     private var programme: MediaFormat?
     private var feed: FrameFeed?
-    /// No frame of the present feed has passed.
     /// Since when the backup plays.
     private var backupStart: Instant?
+    /// No frame of the present feed has passed.
     private var isBackupNew = true
     /// Events that are ready, in order.
     private var ready: [FrameEvent] = []

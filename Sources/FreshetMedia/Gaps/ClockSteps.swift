@@ -6,10 +6,12 @@ struct ClockSteps {
     /// How a clock has gone on.
     enum Step: Equatable {
         case usual
-        /// By more than usual, as after a missing frame.
-        case long
+        /// By so much more than usual, as after a missing frame.
+        case long(Int64)
         /// All clocks skip so much here. It is negative where they go back.
         case skip(Int64)
+
+        var isLong: Bool { if case .long = self { true } else { false } }
     }
 
     private struct Clock {
@@ -25,7 +27,7 @@ struct ClockSteps {
 
     private static let second: Int64 = 1_000_000
     /// A shorter skip is left to the continuity counters.
-    private static let shortestSkip = second / 2
+    static let shortestSkip = second / 2
     /// Tracks are stored so far apart.
     private static let longestLag = 2 * second
     private static let clockLimit = 64
@@ -66,6 +68,8 @@ struct ClockSteps {
         if followsSkip || position - skipPosition > Self.longestLag { clock.skipped = skipped }
         let usual = clock.usual ?? Self.second
         if followsSkip, abs(step - covered) < Self.longestLag { return .usual }
+        // A track may resume far ahead of the clocks that have run meanwhile. Those show a skip themselves.
+        if covered > Self.longestLag, step > 0 { return .long(step - usual) }
         guard step > 0, step - max(covered, usual) < Self.shortestSkip else {
             let skip = step < 0 ? step : step - max(covered, clock.usual ?? 0)
             skipped += skip
@@ -74,6 +78,6 @@ struct ClockSteps {
         }
         position = max(position, clock.position + step)
         clock.usual = min(Self.second, max(step, (clock.usual ?? 0) * 7 / 8))
-        return step > usual * 3 / 2 ? .long : .usual
+        return step > usual * 3 / 2 ? .long(step - usual) : .usual
     }
 }

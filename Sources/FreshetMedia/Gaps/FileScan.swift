@@ -16,6 +16,7 @@ final class FileScan {
         let (head, isWhole) = try MediaOpener.head(of: bytes)
         mark = RecordMark()
         played = nil
+        finder.expectsSegmentGap = finder.hasAudio
         if let stream = TransportStreamInput(
             bytes, head: head, isHeadWhole: isWhole, name: path, indexing: nil)
         {
@@ -24,6 +25,7 @@ final class FileScan {
             var options = Demuxer.Options(url: "file:" + path, name: path)
             options.isLocal = true
             finder.restart()
+            finder.expectsSegmentGap = false
             read(try Demuxer(FFmpeg.load(), options))
         }
         enterFindings()
@@ -49,6 +51,7 @@ final class FileScan {
                     lastStep = now - (played ?? now)
                 }
                 played = cutter.playedMicroseconds
+                if played ?? 0 > 0 { finder.expectsSegmentGap = false }
             }
         }
         // The last frame lasts about as long as the one before.
@@ -82,7 +85,12 @@ final class FileScan {
     @inline(__always)
     private func enterFindings() {
         guard !finder.findings.isEmpty else { return }
-        for finding in exchange(&finder.findings, with: []) {
+        for var finding in exchange(&finder.findings, with: []) {
+            // The clocks skip between two files.
+            if finding.cause == .segment {
+                if finding.isPast { continue }
+                (finding.cause, finding.isKept) = (.deleted, false)
+            }
             _ = mark.add(RecordingGap(finding, at: (played ?? 0) / 1000))
         }
     }

@@ -11,6 +11,8 @@ final class GapFinder {
         var length: Int64 = 0
         /// The stream's timestamps leave room for it, so a file pauses for as long.
         var isKept = false
+        /// One track lacks it, so the file has played through it already.
+        var isPast = false
     }
 
     /// The bits of a PID's state, beside its last counter.
@@ -77,7 +79,7 @@ final class GapFinder {
         guard case .frame(let sample) = event, format.tracks[sample.track].movesClock else { return }
         let frame = TrackFrame(sample, in: format)
         let step = steps.take(frame.time, of: frame.stream, isAudio: frame.track.isAudio) { $1 - $0 }
-        if case .skip(let length) = step { judge(skip: length, isAnnounced: sample.followsPause) }
+        judge(step, isAnnounced: sample.followsPause)
     }
 
     // MARK: A transport stream
@@ -136,7 +138,7 @@ final class GapFinder {
 
     private func take(_ ticks: Int64, of id: Int, isAudio: Bool, isAnnounced: Bool) -> ClockSteps.Step {
         let step = steps.take(ticks, of: id, isAudio: isAudio) { PlayedTime.step(from: $0, to: $1) * 100 / 9 }
-        if case .skip(let length) = step { judge(skip: length, isAnnounced: isAnnounced) }
+        judge(step, isAnnounced: isAnnounced)
         return step
     }
 
@@ -147,7 +149,7 @@ final class GapFinder {
         guard state & Self.uncounted == 0, (counter &- state) & 15 > 1 else { return }
         guard packet.flags.contains(.startsUnit) else { return note(.loss, length: 0) }
         let mayBeRestart = counter <= 1 && state & Self.followsFirstTable != 0
-        if !mayBeRestart, state & Self.endsUnit == 0 || step == .long { return note(.loss, length: 0) }
+        if !mayBeRestart, state & Self.endsUnit == 0 || step.isLong { return note(.loss, length: 0) }
         suspect(mayBeRestart: mayBeRestart)
     }
 
@@ -166,6 +168,14 @@ final class GapFinder {
         suspicion = (steps.position, mayBeRestart && !wasSure)
         if let skip = unexplained.take(), isNear(skip.position) {
             judge(skip: skip.length, isAnnounced: false)
+        }
+    }
+
+    @inline(__always)
+    private func judge(_ step: ClockSteps.Step, isAnnounced: Bool) {
+        if case .skip(let length) = step { judge(skip: length, isAnnounced: isAnnounced) }
+        if expectsSegmentGap, case .long(let length) = step, length >= ClockSteps.shortestSkip {
+            add(Finding(cause: .segment, length: length, isPast: true))
         }
     }
 

@@ -25,7 +25,7 @@ final class GapLedger: @unchecked Sendable {
         var firstArrival: Int64?
 
         /// The time of day of the newest packet.
-        var now: Int64? { timing == .stored ? nil : WallClock.milliseconds - delay }
+        var now: Int64? { timing == .stored || timing == .past ? nil : WallClock.milliseconds - delay }
 
         /// The `expected` time by the stream's own clock, unless the `observed` one differs by more than arrivals vary.
         func time(expected: Int64?, observed: Int64?) -> Int64? {
@@ -107,7 +107,8 @@ final class GapLedger: @unchecked Sendable {
             for entry in due {
                 var gap = RecordingGap(entry.finding, at: offset, isAtEnd: isAtEnd)
                 let length = gap.length
-                let expected = offset > 0 ? mark.time(at: offset, before: gap) : mark.time.map { $0 - length }
+                let expected =
+                    offset > 0 ? mark.time(at: gap.from, before: gap) : mark.time.map { $0 - length }
                 gap.time = state.time(expected: expected, observed: entry.end.map { $0 - length })
                 let former = mark.add(gap)
                 let entered = mark.gaps[mark.gaps.count - 1]

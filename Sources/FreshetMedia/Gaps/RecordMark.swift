@@ -9,7 +9,7 @@ struct RecordMark: Sendable {
     private static let attribute = "user.freshet.record"
     /// A file's further gaps extend the last one.
     private static let gapLimit = 1000
-    /// So many fit into the attributes of any file system that has them.
+    /// So many fit into the attributes of most file systems.
     private static let markedGapLimit = 50
 
     /// Tells one run of a recorder from another, and the file's place in that, from 1.
@@ -40,8 +40,8 @@ struct RecordMark: Sendable {
             path: path, byteCount: byteCount, duration: duration, time: time, gaps: gaps, hasRecord: true)
     }
 
-    private var text: String {
-        var shown = Array(gaps.prefix(Self.markedGapLimit))
+    private func text(gapCount: Int) -> String {
+        var shown = Array(gaps.prefix(gapCount))
         for gap in gaps.dropFirst(shown.count) { shown[shown.count - 1].extend(by: gap) }
         let numbers: [Int64?] = [Int64(run), Int64(number), time, end?.byteCount, end?.duration]
         return numbers.map { $0.map { "\($0)" } ?? "-" }.joined(separator: " ") + " " + shown.words
@@ -49,8 +49,11 @@ struct RecordMark: Sendable {
 
     /// Marks the file at `path`. A file system without such attributes has no marks.
     func write(to path: String) {
-        let text = text
-        setxattr(path, Self.attribute, text, text.utf8.count, 0)
+        // With blocks of 1 KiB, ext4 has room for fewer gaps.
+        for count in [Self.markedGapLimit, 8] {
+            let text = text(gapCount: count)
+            if setxattr(path, Self.attribute, text, text.utf8.count, 0) == 0 || gaps.count <= 8 { return }
+        }
     }
 }
 

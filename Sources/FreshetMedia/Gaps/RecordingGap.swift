@@ -85,7 +85,9 @@ extension RecordingGap {
     init(_ finding: GapFinder.Finding, at offset: Int64, isAtEnd: Bool = false) {
         let length = finding.length / 1000
         let kept = finding.isKept && offset > 0 && !isAtEnd ? length : 0
-        self.init(cause: finding.cause, length: length, from: offset, to: offset + kept)
+        self.init(
+            cause: finding.cause, length: length, from: finding.isPast ? max(0, offset - length) : offset,
+            to: offset + kept)
     }
 
     /// Reads the fields of a ``word``. A cause of a later release counts as a loss.

@@ -56,6 +56,18 @@ import Testing
         #expect(try scan(bytes[..<(end * 188)] + bytes[(end * 188 + 188)...]).gaps.map(\.cause) == [.loss])
     }
 
+    @Test func `video that resumes far ahead of the audio is no gap`() {
+        var steps = ClockSteps()
+        func take(_ milliseconds: Int64, isAudio: Bool) -> ClockSteps.Step {
+            steps.take(milliseconds * 1000, of: isAudio ? 1 : 0, isAudio: isAudio) { $1 - $0 }
+        }
+        for time in stride(from: Int64(0), to: 20000, by: 40) {
+            #expect(take(time, isAudio: true) == .usual)
+            if time < 4000 { #expect(take(time, isAudio: false) == .usual) }
+            if time >= 18000 { #expect(take(time + 900, isAudio: false).isLong == (time == 18000)) }
+        }
+    }
+
     @Test func `a file that ends within a packet is cut short`() throws {
         #expect(try scan(show().dropLast(100)).gaps.map(\.cause) == [.cut])
     }
