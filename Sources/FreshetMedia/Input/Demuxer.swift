@@ -102,7 +102,7 @@ final class Demuxer: FrameReader {
 
     /// A ``LiveClock`` must see the frames of a network source as they arrive, unless they come in fragments.
     override func setDelivery(_ delivery: Delivery) {
-        let hasFragments = container.isMP4 || ["hls", "dash"].contains(formatName)
+        let hasFragments = container.isMP4 || container.isSegmented
         guard !delivery.isFromNetwork || hasFragments else { return }
         interleaver = InputInterleaver(
             streamCount: streams.count, mayJump: container.mayJump, hasFragments: hasFragments)
@@ -323,6 +323,12 @@ final class Demuxer: FrameReader {
         }
         if container.takeMissedSegments() {
             tracks.events.append(.notice("\(options.name): a segment cannot be fetched, and is left out"))
+        }
+        if isAtEnd, failure == nil, let missing = container.shortfall, !exchange(&hasReportedCut, with: true)
+        {
+            let length = RecordingGap.lengthText(missing / 1000)
+            tracks.events.append(.notice("\(options.name) has given \(length) less than its stated length"))
+            options.gaps?.report(.cut, before: .distantFuture, length: .microseconds(missing))
         }
         if isAtEnd, isCutShort, !exchange(&hasReportedCut, with: true) {
             options.gaps?.report(.cut, before: Instant(nanoseconds: SilenceTimeout.now()))

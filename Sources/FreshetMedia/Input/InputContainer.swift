@@ -45,8 +45,8 @@ final class InputContainer {
 
     /// A subtitle that is shown at the start may have begun so many microseconds before.
     static let subtitleLookBack: Int64 = 10_000_000
-    /// What libavformat logs, and tells in no other way, of a Matroska file that is cut short.
-    private static let earlyEnd = "ended prematurely"
+    /// What libavformat logs, and tells in no other way, of a Matroska file that is cut short or damaged.
+    private static let earlyEnd = ["ended prematurely", "invalid as first byte of an EBML number"]
 
     /// The format context; owned by this object.
     let context: UnsafeMutablePointer<AVFormatContext>
@@ -58,7 +58,7 @@ final class InputContainer {
     private let options: Options
     private let bridge: InputBridge?
     private let nested: NestedInputs
-    private var faults = SegmentFaults()
+    private var faults: SegmentFaults
     private let use: FileInUse?
     private let timeout: SilenceTimeout
     /// For a segmented stream: the monotonic time, in nanoseconds, until which the frames read so far play; and the
@@ -83,19 +83,21 @@ final class InputContainer {
         context.pointee.flags |= AVFMT_FLAG_GENPTS
         if let duration = options.analyzeMicroseconds { context.pointee.max_analyze_duration = duration }
         let nested = NestedInputs(
-            ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout)
+            ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout,
+            requestTimeout: options.timeout * 4 / 5)
         self.nested = nested
         var settings = OptionDictionary(
             ffmpeg, NestedInputs.defaults + options.connection + options.settings + NestedInputs.settings)
         ffmpeg.forgetLog()
         timeout.restart()
-        let code = SegmentFaults.watch(context) {
+        var faults = SegmentFaults()
+        let code = faults.watch(context) {
             ffmpeg.calls.avformat_open_input(&opened, options.url, inputFormat, &settings.pointer)
         }
         if code < 0 {
             throw nested.refusal ?? InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout)
         }
-        self.context = context
+        (self.context, self.faults) = (context, faults)
         formatName = String(cString: context.pointee.iformat.pointee.name)
         usedOptions = settings.taken(of: options.settings)
         timeout.watched = context
@@ -104,10 +106,14 @@ final class InputContainer {
         if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
         if options.isProbed { try probe() }
         // Probing also reads the renditions that are left out, and a live stream may be joined at any segment.
-        let videoCount = (0..<Int(context.pointee.nb_streams)).count {
-            context.pointee.streams[$0]?.pointee.codecpar.pointee.codec_type == AVMEDIA_TYPE_VIDEO
+        let kinds = (0..<Int(context.pointee.nb_streams)).map {
+            context.pointee.streams[$0]?.pointee.codecpar.pointee.codec_type
         }
-        faults.take(areGaps: videoCount <= 1 && context.pointee.duration > 0, for: options.gaps)
+        let hasOneRendition = kinds.count { $0 == AVMEDIA_TYPE_VIDEO } <= 1
+        self.faults.takePlaylistFault(isGap: !kinds.contains(AVMEDIA_TYPE_AUDIO), for: options.gaps)
+        self.faults.take(areGaps: hasOneRendition && context.pointee.duration > 0, for: options.gaps)
+        self.faults.mayJump = formatName == "hls"
+        if isSegmented, context.pointee.duration > 0 { self.faults.statedLength = context.pointee.duration }
     }
 
     deinit {
@@ -120,6 +126,10 @@ final class InputContainer {
     let formatName: String
     /// True once after segments were left out.
     func takeMissedSegments() -> Bool { exchange(&faults.hasNews, with: false) }
+    /// At the end: how many microseconds of HLS or DASH have not come, although no segment was left out.
+    var shortfall: Int64? { MediaInterrupt.isRequested ? nil : faults.shortfall }
+    /// True for HLS and DASH.
+    var isSegmented: Bool { formatName == "hls" || formatName == "dash" }
     /// True for MP4 and QuickTime.
     var isMP4: Bool { formatName.hasPrefix("mov,") }
     /// True for Matroska and WebM.
@@ -178,7 +188,7 @@ final class InputContainer {
 
     private func probe() throws(StageError) {
         timeout.restart()
-        let code = SegmentFaults.watch(context) { ffmpeg.calls.avformat_find_stream_info(context, nil) }
+        let code = faults.watch(context) { ffmpeg.calls.avformat_find_stream_info(context, nil) }
         // Probing has freed 2 MB of decoders, which malloc would keep for as long as a live input plays.
         if !options.isLocal { cffmpeg_release_free_pages() }
         if let refusal = nested.refusal { throw refusal }
@@ -190,7 +200,7 @@ final class InputContainer {
         if timeout.hasExpired ? !hasMedia : code < 0 {
             throw InputContainer.openFailure(code, ffmpeg, options.name, bridge, timeout)
         }
-        isCutShort = ffmpeg.hasLogged(InputContainer.earlyEnd)
+        isCutShort = ffmpeg.hasLogged(oneOf: InputContainer.earlyEnd)
         if streams.contains(where: {
             !MediaTrack.sideData(of: $0, types: [AV_PKT_DATA_ENCRYPTION_INIT_INFO]).isEmpty
         }) {
@@ -211,7 +221,7 @@ final class InputContainer {
         let packet = sample.packet
         while true {
             timeout.restart()
-            let code = SegmentFaults.watch(context) { ffmpeg.calls.av_read_frame(context, packet) }
+            let code = faults.watch(context) { ffmpeg.calls.av_read_frame(context, packet) }
             if let refusal = nested.refusal { throw refusal }
             faults.take(areGaps: true, for: options.gaps)
             if !MediaInterrupt.isRequested, faults.endsInput(isAtEnd: code < 0) {
@@ -219,7 +229,7 @@ final class InputContainer {
                     "\(options.name) broke off: \(nested.lastFailure ?? timeout.explain(code, ffmpeg))")
             }
             if code >= 0 || code == Int32(CFFMPEG_EOF), context.pointee.pb?.pointee.eof_reached == 1,
-                ffmpeg.hasLogged(InputContainer.earlyEnd)
+                ffmpeg.hasLogged(oneOf: InputContainer.earlyEnd)
             {
                 isCutShort = true
             }
@@ -235,25 +245,39 @@ final class InputContainer {
             if packet.pointee.flags & AV_PKT_FLAG_CORRUPT != 0, !mayJump {
                 isCutShort = true
             } else if packet.pointee.size > 0 {
-                if options.timeout.count > 0 { allowForSegments(packet.pointee) }
+                if isSegmented { followSegments(packet.pointee) }
                 return sample
             }
             ffmpeg.calls.av_packet_unref(packet)
         }
     }
 
+    private func followSegments(_ packet: AVPacket) {
+        guard let stream = context.pointee.streams[Int(packet.stream_index)]?.pointee,
+            ffmpeg.isClockTime(packet.dts, in: stream.time_base)
+        else { return }
+        let time = ffmpeg.calls.av_rescale_q(packet.dts, stream.time_base, .microseconds)
+        let kind = stream.codecpar.pointee.codec_type
+        let isPlayed = kind == AVMEDIA_TYPE_VIDEO || kind == AVMEDIA_TYPE_AUDIO
+        // Probing has also read frames of the streams that are left out.
+        if isPlayed, stream.discard != AVDISCARD_ALL, stream.attached_pic.size == 0 {
+            let skipped = options.startMicroseconds > 0 ? time - startMicroseconds : 0
+            faults.note(
+                time: time, of: packet.stream_index, isAudio: kind == AVMEDIA_TYPE_AUDIO, skipped: skipped,
+                for: options.gaps)
+            if formatName == "dash" || nested.hasSeveralPlaylists { faults.hasSeparateTracks = true }
+        }
+        if options.timeout.count > 0, counted?.stream ?? packet.stream_index == packet.stream_index {
+            allowForSegments(until: time, of: packet.stream_index)
+        }
+    }
+
     /// A live HLS or DASH server has nothing new until the segments that it has given have played: up to a minute of
     /// that time is not silence.
-    private func allowForSegments(_ packet: AVPacket) {
-        guard counted?.stream ?? packet.stream_index == packet.stream_index,
-            ["hls", "dash"].contains(formatName),
-            let base = context.pointee.streams[Int(packet.stream_index)]?.pointee.time_base,
-            ffmpeg.isClockTime(packet.dts, in: base)
-        else { return }
-        let time = ffmpeg.calls.av_rescale_q(packet.dts, base, .microseconds)
+    private func allowForSegments(until time: Int64, of stream: Int32) {
         let step = min(max(0, time - (counted?.time ?? time)), 1_000_000) * 1000
         let now = SilenceTimeout.now()
-        counted = (packet.stream_index, time)
+        counted = (stream, time)
         playedUntil = min(max(playedUntil, now) + step, now + 60_000_000_000)
         timeout.graceInterval = playedUntil - now
     }

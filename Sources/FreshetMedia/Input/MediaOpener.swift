@@ -207,8 +207,7 @@ struct MediaOpener {
         {
             return try openText(ReplayedBytes(head, then: bytes), of: kind, isLocal: isLocal, path: path)
         } else if scheme != nil, !isLocal, TextFile.lines(head).first.map(MediaOpener.isManifest) == true {
-            // A manifest's own address matters to what it names, so FFmpeg opens it itself.
-            return try frames(bytes: nil, isLocal: false)
+            return try openManifest(ReplayedBytes(head, then: bytes))
         } else if localPath != nil, options.fileRule.isConfined, head.contains("<MPD".utf8) {
             // FFmpeg's DASH demuxer opens its segments without the `io_open` callback.
             throw .usage(
@@ -247,6 +246,17 @@ struct MediaOpener {
 
     private static func isManifest(_ line: Substring) -> Bool {
         line.hasPrefix("<?xml") || line.hasPrefix("<MPD")
+    }
+
+    /// Opens DASH. A manifest's own address matters to what it names, so FFmpeg fetches it again.
+    private func openManifest(_ bytes: MediaBytes) throws(StageError) -> OpenedInput {
+        let periodCount = try bytes.readAll(upTo: Playlist.byteLimit)?.ranges(of: "<Period".utf8).count ?? 1
+        var opened = try frames(bytes: nil, isLocal: false)
+        if periodCount > 1 {
+            opened.notices.append("\(name) has \(periodCount) periods, and FFmpeg reads only one of them")
+            options.gaps?.report(.cut, before: .distantFuture, length: .zero)
+        }
+        return opened
     }
 
     /// Opens a playlist or a session description.

@@ -17,13 +17,11 @@ final class NestedInputs {
     /// Options for the HLS demuxer. It reuses a connection only if it has opened that itself.
     static var settings: NamedValues { [("http_persistent", "0"), ("http_multiple", "0")] }
 
-    /// The same, unless the user says otherwise. Since FFmpeg 6.0, it would end after a few missing segments.
+    /// The same, unless the user says otherwise. Since FFmpeg 6.1, it would end after a few missing segments.
     static var defaults: NamedValues { [("max_reload", "1000")] }
 
     /// The milliseconds before each repetition of a request. While the server keeps failing, there is only the first.
     private static let waits: [Int64] = [250, 500, 1000, 2000]
-    /// A request has failed when its server is silent for so many microseconds.
-    private static let requestTimeout = "8000000"
 
     /// Why the last request has failed for good.
     private(set) var lastFailure: String?
@@ -33,6 +31,10 @@ final class NestedInputs {
     private let rule: FileRule
     private let connection: NamedValues
     private let timeout: SilenceTimeout
+    /// A request has failed when its server is silent for so long; zero is never.
+    private let requestTimeout: Nanoseconds
+    /// The demuxer takes the server's cookies only from a response that it reads itself.
+    private var cookies: NamedValues = []
     /// A copy of the context as it was made, for its own callbacks.
     private let original: AVFormatContext
     private var segments: [IO: InputBridge] = [:]
@@ -42,12 +44,13 @@ final class NestedInputs {
     /// Takes over the opening of inputs for `context`, which must not outlive this object.
     init(
         _ ffmpeg: FFmpeg, of context: UnsafeMutablePointer<AVFormatContext>, connection: NamedValues,
-        rule: FileRule, timeout: SilenceTimeout
+        rule: FileRule, timeout: SilenceTimeout, requestTimeout: Nanoseconds
     ) {
         self.ffmpeg = ffmpeg
         self.connection = connection
         self.rule = rule
         self.timeout = timeout
+        self.requestTimeout = requestTimeout
         original = context.pointee
         if rule.isConfined {
             _ = ffmpeg.calls.av_opt_set(context, "protocol_blacklist", "file,pipe,fd,unix", 0)
@@ -58,6 +61,9 @@ final class NestedInputs {
         }
         context.pointee.io_close2 = { context, io in NestedInputs.of(context).close(context, io) }
     }
+
+    /// True when several playlists are being read, as for audio that has its own.
+    var hasSeveralPlaylists: Bool { segments.count > 1 }
 
     private static func of(_ context: Context?) -> NestedInputs {
         guard let opaque = context?.pointee.opaque else {
@@ -95,14 +101,16 @@ final class NestedInputs {
             }
         }
         let location = String(cString: url)
-        let isRemote = location.trimmingPrefix("crypto+").hasPrefix("http")
+        let isRemote = Self.isRemote(location)
         let given = ffmpeg.entries(options?.pointee)
-        let settings = (isRemote ? [("rw_timeout", Self.requestTimeout)] : []) + given + connection
+        let settings =
+            (isRemote ? [("rw_timeout", "\(requestTimeout.count / 1000)")] : []) + given + cookies
+            + connection
         var waits = isRemote ? Self.waits.prefix(lastFailure == nil ? .max : 1) : []
         let (code, io) = request(location, settings, of: context, waits: &waits)
         result.pointee = io
         guard let io else { return code }
-        let first = firstByte(of: io)
+        let first = io.pointee.head.first
         let isTransportStream = first == TSPacket.syncByte
         // The demuxer asks a playlist's connection where it was redirected to. One may begin with a byte order mark.
         guard isTransportStream || isRemote && first != UInt8(ascii: "#") && first != 0xEF else {
@@ -111,7 +119,8 @@ final class NestedInputs {
         let opened = ProtocolBytes(ffmpeg, owning: io, url: location, timeout: timeout)
         var bytes: MediaBytes = opened
         if isRemote {
-            bytes = SegmentBytes(opened, isTransportStream: isTransportStream) { [unowned self] in
+            bytes = SegmentBytes(opened, isTransportStream: isTransportStream, timeout: requestTimeout) {
+                [unowned self] in
                 lastFailure = "a segment is cut short"
                 guard let wait = waits.popFirst(), pause(wait) else { return nil }
                 return request(location, settings, of: context, waits: &waits).io.map {
@@ -153,8 +162,12 @@ final class NestedInputs {
         while true {
             var options = OptionDictionary(ffmpeg, settings)
             var io: IO?
-            let code = original.io_open(context, &io, location, AVIO_FLAG_READ, &options.pointer)
+            var code = original.io_open(context, &io, location, AVIO_FLAG_READ, &options.pointer)
             lastFailure = code < 0 ? timeout.explain(code, ffmpeg) : nil
+            if let opened = io, !begin(opened), Self.isRemote(location) {
+                _ = original.io_close2(context, opened)
+                (code, io, lastFailure) = (Int32(CFFMPEG_IO_ERROR), nil, "the server has sent no media")
+            }
             guard code < 0, code != Int32(CFFMPEG_EXIT), let wait = waits.popFirst(), pause(wait) else {
                 return (code, io)
             }
@@ -170,15 +183,34 @@ final class NestedInputs {
         return true
     }
 
-    private func firstByte(of io: IO) -> UInt8 {
-        let first = ffmpeg.calls.avio_r8(io)
+    private static func isRemote(_ location: String) -> Bool {
+        location.trimmingPrefix("crypto+").hasPrefix("http")
+    }
+
+    /// Takes the cookies of a response, and buffers its first bytes. False if it is empty, or is an error page.
+    private func begin(_ io: IO) -> Bool {
+        if let text = ffmpeg.option("cookies", of: io), !text.isEmpty { cookies = [("cookies", text)] }
+        _ = cffmpeg_take_chunk_state()
+        _ = ffmpeg.calls.avio_r8(io)
         // The byte is still in the buffer.
         _ = ffmpeg.calls.avio_seek(io, 0, SEEK_SET)
-        return UInt8(truncatingIfNeeded: first)
+        let head = io.pointee.head.prefix(64)
+        // A key is any 16 bytes.
+        guard head.count > 16, head.allSatisfy({ $0 >= 32 || isspace(Int32($0)) != 0 }) else {
+            return !head.isEmpty
+        }
+        return head.first { $0 > 32 }.map { !"<{".utf8.contains($0) } ?? false
     }
 
     private func close(_ context: Context?, _ io: IO?) -> Int32 {
         if let io, segments.removeValue(forKey: io) != nil { return 0 }
         return original.io_close2(context, io)
+    }
+}
+
+extension AVIOContext {
+    /// The bytes that are buffered, and not yet read.
+    fileprivate var head: UnsafeBufferPointer<UInt8> {
+        UnsafeBufferPointer(start: buf_ptr, count: buf_end - buf_ptr)
     }
 }

@@ -8,6 +8,8 @@ final class ProtocolBytes: MediaBytes {
     private let url: String
     private var io: UnsafeMutablePointer<AVIOContext>?
     private let timeout: SilenceTimeout
+    /// True until the last chunk of a chunked HTTP response has come.
+    private var awaitsChunks: Bool
     /// The names of the options that the protocol has taken.
     private(set) var usedOptions: Set<String> = []
 
@@ -29,40 +31,42 @@ final class ProtocolBytes: MediaBytes {
             throw .failure("cannot open \(url): \(timeout.explain(code, ffmpeg))")
         }
         timeout.noteConnection(to: url)
+        _ = cffmpeg_take_chunk_state()
         self.init(ffmpeg, owning: io, url: url, timeout: timeout)
         usedOptions = dictionary.taken(of: options)
     }
 
-    /// Takes over `io`, which was opened with the callback of `timeout`.
+    /// Takes over `io`, which was opened with the callback of `timeout`, and is the last that this thread has read.
     init(_ ffmpeg: FFmpeg, owning io: UnsafeMutablePointer<AVIOContext>, url: String, timeout: SilenceTimeout)
     {
         self.ffmpeg = ffmpeg
         self.io = io
         self.url = url
         self.timeout = timeout
+        awaitsChunks = cffmpeg_take_chunk_state() == CFFMPEG_MORE_CHUNKS
     }
 
     deinit { _ = ffmpeg.calls.avio_closep(&io) }
 
     /// The URL that has answered, after HTTP redirects.
     var finalURL: String {
-        var value: UnsafeMutablePointer<UInt8>?
-        guard ffmpeg.calls.av_opt_get(io, "location", AV_OPT_SEARCH_CHILDREN, &value) >= 0, let value else {
-            return url
-        }
-        defer { ffmpeg.calls.av_free(value) }
-        let location = String(cString: value)
+        let location = ffmpeg.option("location", of: io) ?? url
         // A server must not make its list pass for a local one.
         return location.hasPrefix("http://") || location.hasPrefix("https://") ? location : url
     }
 
     override func read(into buffer: UnsafeMutableRawBufferPointer) throws(StageError) -> Int {
         timeout.restart()
+        _ = cffmpeg_take_chunk_state()
         let count = ffmpeg.calls.avio_read_partial(
             io, buffer.baseAddress?.assumingMemoryBound(to: UInt8.self), Int32(clamping: buffer.count))
+        if case let state = cffmpeg_take_chunk_state(), state != 0 {
+            awaitsChunks = state == CFFMPEG_MORE_CHUNKS
+        }
         if count >= 0 { return Int(count) }
         if MediaInterrupt.isRequested { return 0 }
         if !timeout.hasExpired, ProtocolBytes.isNormalEnd(count, of: url, hasLength: byteCount != nil) {
+            if awaitsChunks { throw .failure("\(url) broke off: the response lacks its last chunk") }
             return 0
         }
         throw .failure("\(url) broke off: \(timeout.explain(count, ffmpeg))")

@@ -61,13 +61,21 @@ struct FFmpeg: @unchecked Sendable {
         cffmpeg_take_log(&buffer, 1)
     }
 
+    /// The value of the option `name` of a connection, or of one of its protocols.
+    func option(_ name: String, of io: UnsafeMutablePointer<AVIOContext>?) -> String? {
+        var value: UnsafeMutablePointer<UInt8>?
+        guard calls.av_opt_get(io, name, AV_OPT_SEARCH_CHILDREN, &value) >= 0, let value else { return nil }
+        defer { calls.av_free(value) }
+        return String(cString: value)
+    }
+
     /// True when the last error line that was logged has `words` in it; forgets it.
-    func hasLogged(_ words: String) -> Bool {
+    func hasLogged(oneOf phrases: [String]) -> Bool {
         // It may be asked for every frame, and Swift's search of a text is slow.
         withUnsafeTemporaryAllocation(of: CChar.self, capacity: 512) { buffer in
             guard let line = buffer.baseAddress else { return false }
             cffmpeg_take_log(line, buffer.count)
-            return strstr(line, words) != nil
+            return phrases.contains { strstr(line, $0) != nil }
         }
     }
 

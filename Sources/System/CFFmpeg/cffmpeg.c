@@ -29,6 +29,7 @@ static _Thread_local char log_line[512];
 static _Thread_local long lost_count;
 static _Thread_local const AVFormatContext *segmented_input;
 static _Thread_local int segment_faults;
+static _Thread_local int chunk_state;
 static _Thread_local struct cffmpeg_peer last_peer;
 
 static bool begins(const char *text, const char *prefix) { return strncmp(text, prefix, strlen(prefix)) == 0; }
@@ -43,6 +44,8 @@ static void note_segments(void *source, const char *format, va_list arguments) {
         segment_faults |= CFFMPEG_SEGMENT_MISSED;
     } else if (begins(format, "Failed to reload playlist") || begins(format, "Failed to open an initialization section")) {
         segment_faults |= CFFMPEG_SEGMENTS_STOPPED;
+    } else if (begins(format, "parse_playlist error")) {
+        segment_faults |= CFFMPEG_PLAYLIST_MISSED;
     } else if (begins(format, "Stream ends prematurely")) {
         (void)va_arg(arguments, uint64_t);
         // A response without a length always ends so.
@@ -70,6 +73,12 @@ int cffmpeg_take_segment_faults(int wanted) {
 }
 
 void cffmpeg_add_segment_faults(int faults) { segment_faults |= faults; }
+
+int cffmpeg_take_chunk_state(void) {
+    int state = chunk_state;
+    chunk_state = 0;
+    return state;
+}
 
 struct cffmpeg_peer cffmpeg_take_peer(void) {
     struct cffmpeg_peer peer = last_peer;
@@ -111,6 +120,9 @@ static void remember_log(void *source, int level, const char *format, va_list ar
     if (level == AV_LOG_VERBOSE && strcmp(format, "Successfully connected to %s port %s\n") == 0) {
         snprintf(last_peer.host, sizeof last_peer.host, "%s", va_arg(arguments, const char *));
         snprintf(last_peer.port, sizeof last_peer.port, "%s", va_arg(arguments, const char *));
+    }
+    if (level == AV_LOG_TRACE && begins(format, "Chunked encoding data size")) {
+        chunk_state = va_arg(arguments, uint64_t) == 0 ? CFFMPEG_LAST_CHUNK : CFFMPEG_MORE_CHUNKS;
     }
     // The RTP demuxer reports loss in no other way. The number is a difference of 16-bit sequence numbers.
     if (level == AV_LOG_WARNING && strcmp(format, "RTP: missed %d packets\n") == 0) {

@@ -175,6 +175,8 @@ long cffmpeg_take_lost_count(void);
 
 /// An HLS or DASH demuxer has left out a segment, has got only a part of one, or has given up a playlist.
 static const int CFFMPEG_SEGMENT_MISSED = 1, CFFMPEG_SEGMENT_BROKEN = 2, CFFMPEG_SEGMENTS_STOPPED = 4;
+/// The HLS demuxer has begun without one of the playlists that the first one names.
+static const int CFFMPEG_PLAYLIST_MISSED = 8;
 
 /// This thread reads from `input` until the next call. If that is HLS or DASH, its faults are noted. The DASH demuxer lets
 /// nobody open its segments or give them options, so a request is told here to be repeated when it fails.
@@ -183,6 +185,12 @@ void cffmpeg_watch_segments(const AVFormatContext *_Nullable input);
 /// Those of the `wanted` faults that this thread has met since the last call.
 int cffmpeg_take_segment_faults(int wanted);
 void cffmpeg_add_segment_faults(int faults);
+
+static const int CFFMPEG_MORE_CHUNKS = 1, CFFMPEG_LAST_CHUNK = 2;
+
+/// The kind of the latest chunk of an HTTP response that this thread has read since the last call, or 0. FFmpeg ends a
+/// response that lacks its last chunk like a complete one.
+int cffmpeg_take_chunk_state(void);
 
 /// The numeric address and the port of a TCP server.
 struct cffmpeg_peer {
