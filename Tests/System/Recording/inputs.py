@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Records inputs whose segments fail, whose connections die, and whose picture stands still. usage: inputs.py PROGRAM [CASE...]"""
+"""Records inputs whose segments fail, whose connections die, or that stand still. usage: inputs.py PROGRAM [CASE...]"""
 
 import functools
 import http.server
 import pathlib
 import queue
+import re
 import signal
 import socket
 import sys
@@ -35,33 +36,146 @@ def picture_times(live, *names):
     return [each - min(times) for each in sorted(times)]
 
 
-def a_segment_is_tried_again_and_then_is_a_gap(live):
-    failures = {}
+class Origin(http.server.SimpleHTTPRequestHandler):
+    """Serves a folder. `faults` has the answers that a path gets first: a status, or the name of a fault."""
 
-    class Handler(http.server.SimpleHTTPRequestHandler):
-        def log_message(self, *_):
-            pass
+    protocol_version = "HTTP/1.1"
+    faults = {}
+    needs_cookie = False
 
-        def do_GET(self):
-            left = failures.get(self.path, [])
-            failure = left.pop() if left else None
-            if failure is None:
-                super().do_GET()
-            elif failure != "closed":
-                self.send_error(failure)
+    @classmethod
+    def start(cls, live):
+        cls.faults, cls.needs_cookie = {}, False
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(cls, directory=live.folder))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        return f"http://127.0.0.1:{server.server_port}"
 
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 8099), functools.partial(Handler, directory=live.folder))
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    def log_message(self, *_):
+        pass
+
+    def end_headers(self):
+        if self.path == "/init.mp4":
+            self.send_header("Set-Cookie", "pass=1; path=/")
+        super().end_headers()
+
+    def do_GET(self):
+        self.close_connection = True
+        left = self.faults.get(self.path, [])
+        fault = left.pop() if left else None
+        if self.needs_cookie and self.path.endswith(".m4s") and "pass=1" not in self.headers.get("Cookie", ""):
+            fault = 403
+        if fault is None:
+            return super().do_GET()
+        if isinstance(fault, int):
+            return self.send_error(fault)
+        if fault == "closed":
+            return
+        whole = pathlib.Path(self.translate_path(self.path)).read_bytes()
+        page = b"<html><body>Please come back later.</body></html>"
+        body = {"empty": b"", "page": page}.get(fault, whole[:len(whole) // 2])
+        self.send_response(200)
+        self.send_header(*("Transfer-Encoding", "chunked") if fault == "chunks" else ("Content-Length", len(body)))
+        self.end_headers()
+        self.wfile.write(b"%x\r\n%s\r\n" % (len(body), body) if fault == "chunks" else body)
+
+
+def make_manifests(live):
+    """Twelve seconds, in segments of two."""
     ffmpeg(live, f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE} -f lavfi -i sine=r=48000 -t 12 -c:v libx264 -g {FRAME_RATE} "
                  "-preset ultrafast -c:a aac in.mp4")
     ffmpeg(live, "-i in.mp4 -c copy -seg_duration 2 -media_seg_name $RepresentationID$-$Number$.m4s show.mpd")
-    ffmpeg(live, "-i in.mp4 -c copy -hls_time 2 -hls_list_size 0 -hls_segment_type fmp4 -hls_segment_filename %d.m4s show.m3u8")
-    for name, segment in [("show.mpd", "/0-3.m4s"), ("show.m3u8", "/2.m4s")]:
-        for answers, lost in [([503, 404], 0), (["closed"], 0), ([404] * 100, 2)]:
-            failures[segment] = list(answers)
-            status, said = freshet(live, "record", f"http://127.0.0.1:8099/{name}", "out.mkv", "--overwrite")
-            assert len(picture_times(live, "out.mkv")) == (12 - lost) * FRAME_RATE, (name, answers[:2], said)
-            assert status == 3 * bool(lost) and ("incomplete: 1 gap" if lost else "is whole") in said.splitlines()[-1], (name, said)
+    ffmpeg(live, "-i in.mp4 -c copy -seg_duration 2 -use_timeline 0 -media_seg_name n$RepresentationID$-$Number$.m4s n.mpd")
+    hls = "-i in.mp4 -c copy -hls_time 2 -hls_list_size 0"
+    ffmpeg(live, f"{hls} -hls_segment_type fmp4 -hls_segment_filename %d.m4s show.m3u8")
+    ffmpeg(live, f"{hls} -hls_segment_filename %d.ts ts.m3u8")
+
+
+def record(live, url, *options):
+    """The exit status, the last line, and how many seconds of pictures were written."""
+    status, said = freshet(live, "record", url, "out.mkv", "--overwrite", *options)
+    return status, said.splitlines()[-1], len(picture_times(live, "out.mkv")) / FRAME_RATE
+
+
+def a_segment_is_tried_again_and_then_is_a_gap(live):
+    origin = Origin.start(live)
+    make_manifests(live)
+    usual = [([503, 404], 0), (["closed"], 0), ([404] * 100, 2)]
+    more = [(["empty", "page"], 0), (["chunks"], 0), (["page"] * 100, 2)]
+    for name, segment, trials in [("show.mpd", "/0-3.m4s", usual), ("show.m3u8", "/2.m4s", usual + more),
+                                  ("ts.m3u8", "/5.ts", more)]:
+        for answers, lost in trials:
+            Origin.faults = {segment: list(answers)}
+            status, line, seconds = record(live, f"{origin}/{name}")
+            assert (status, seconds) == (3 * bool(lost), 12 - lost), (name, answers[:2], line, seconds)
+            assert ("incomplete: 1 gap" if lost else "is whole") in line, (name, answers[:2], line)
+
+
+def a_manifest_is_whole_only_with_all_of_it(live):
+    origin = Origin.start(live)
+    make_manifests(live)
+    assert record(live, f"{origin}/n.mpd") == (0, "freshet: out.mkv is whole", 12)
+    assert record(live, f"{origin}/show.m3u8", "--start", "6") == (0, "freshet: out.mkv is whole", 6)
+    for name, segment, fault in [("show.m3u8", "/2.m4s", "half"), ("show.mpd", "/0-3.m4s", "empty")]:
+        Origin.faults = {segment: [fault] * 100}
+        status, line, seconds = record(live, f"{origin}/{name}")
+        assert status == 3 and seconds < 12, (name, line, seconds)
+    manifest = (live.folder / "show.mpd").read_text()
+    (live.folder / "two.mpd").write_text(re.sub("(?s)<Period.*</Period>", r"\g<0>\g<0>", manifest))
+    Origin.faults = {}
+    assert record(live, f"{origin}/two.mpd")[0] == 3
+    # The audio goes on while the video lacks a segment.
+    Origin.faults = {"/0-3.m4s": [404] * 100}
+    status, line, _ = record(live, f"{origin}/show.mpd", "--duration", "10s")
+    assert status == 3 and re.search(r"1 gap.* at 0:00:0[34] for (1\.9|2\.[01]) s", line), line
+    ffmpeg(live, "-i in.mp4 -c copy -seg_duration 2 -hls_playlist 1 -init_seg_name i$RepresentationID$.m4s apart.mpd")
+    Origin.faults = {}
+    assert record(live, f"{origin}/master.m3u8") == (0, "freshet: out.mkv is whole", 12)
+    Origin.faults = {"/media_1.m3u8": [404] * 100}
+    assert record(live, f"{origin}/master.m3u8")[0] == 3
+    Origin.faults, Origin.needs_cookie = {}, True
+    assert record(live, f"{origin}/show.m3u8") == (0, "freshet: out.mkv is whole", 12)
+
+
+def an_end_in_order_is_told_from_a_break(live):
+    origin = Origin.start(live)
+    make_manifests(live)
+    ffmpeg(live, "-i in.mp4 -c copy in.ts")
+    # It breaks between two packets.
+    stream = (live.folder / "in.ts").read_bytes()
+    (live.folder / "in.ts").write_bytes(stream[:len(stream) // 376 * 376])
+    Origin.faults = {"/in.ts": ["chunks"]}
+    status, said = freshet(live, "record", f"{origin}/in.ts", "chunks.ts")
+    assert status == 3 and "last chunk" in said, said
+
+    # A live playlist stays on its server when it has ended.
+    ended = (live.folder / "ts.m3u8").read_text()
+    (live.folder / "live.m3u8").write_text(ended[:ended.rindex("#EXTINF")])
+    recorder = live.start(live.program, "record", f"{origin}/live.m3u8", "stay.ts", "--stay")
+    live.wait("the recording", lambda: (live.folder / "stay.ts").exists() and (live.folder / "stay.ts").stat().st_size)
+    (live.folder / "ts.m3u8").rename(live.folder / "live.m3u8")
+    live.wait("the end", lambda: "has ended" in log(live))
+    later = Origin.faults["/live.m3u8"] = [None] * 6
+    live.wait("further requests", lambda: not later)
+    recorder.send_signal(signal.SIGINT)
+    assert recorder.wait(DEADLINE_SECONDS) == 0 and "stay.ts is whole" in log(live), log(live)
+    assert len(picture_times(live, "stay.ts")) == 8 * FRAME_RATE
+
+    def by_srt(port, options, sign, verdict):
+        name = f"{port}.ts"
+        recorder = live.start(live.program, "record", f"srt://127.0.0.1:{port}?mode=listener", name, *options)
+        live.wait("the listener", lambda: f":{port:04X} " in pathlib.Path("/proc/net/udp").read_text())
+        endings = log(live).count("has ended")
+        sender = live.start("ffmpeg", *f"-v quiet -re -i in.mp4 -c copy -f mpegts srt://127.0.0.1:{port}?linger=2".split())
+        live.wait("the stream", lambda: (live.folder / name).exists() and (live.folder / name).stat().st_size)
+        sender.send_signal(sign)
+        if options:
+            live.wait("the end", lambda: log(live).count("has ended") > endings)
+            time.sleep(2)
+            recorder.send_signal(signal.SIGINT)
+        assert recorder.wait(DEADLINE_SECONDS) == (0 if options else 3) and f"{name} {verdict}" in log(live), log(live)
+
+    by_srt(9000, ["--stay"], signal.SIGINT, "is whole")
+    by_srt(9002, [], signal.SIGKILL, "is incomplete")
 
 
 class Camera:
@@ -110,7 +224,8 @@ def a_still_screen_keeps_its_length(live):
 
     def compare(name):
         got = picture_times(live, name)
-        assert len(got) == len(times) and all(abs(a - b) < 0.1 for a, b in zip(got, times, strict=True)), (name, len(got), got[-1])
+        assert len(got) == len(times), (name, len(got))
+        assert all(abs(a - b) < 0.1 for a, b in zip(got, times, strict=True)), (name, got[-1])
 
     for source in "in.mkv", "in.ts":
         for name in "out.ts", "out.mkv", "out.mp4":
@@ -118,13 +233,22 @@ def a_still_screen_keeps_its_length(live):
             assert status == 0 and "is whole" in said, (source, name, said)
             compare(name)
         assert freshet(live, "check", source)[0] == 0
-    assert freshet(live, "record", "in.ts", "r/%d.ts", "--segment", "1s", "--index", "r/i.csv")[0] == 0
-    assert "plays for 0:00:24" in freshet(live, "check", "r")[1]
+    for number, (source, kind) in enumerate([("in.ts", "ts"), ("in.mkv", "ts"), ("in.mkv", "mkv"), ("in.mkv", "mp4")]):
+        folder = f"r{number}"
+        options = ["--segment", "1s", "--index", f"{folder}/i.csv"]
+        assert freshet(live, "record", source, f"{folder}/%02d.{kind}", *options)[0] == 0
+        assert "plays for 0:00:24" in freshet(live, "check", folder)[1], (source, kind)
+        assert freshet(live, "record", folder, "joined.mkv", "--overwrite") == (0, "freshet: joined.mkv is whole\n")
+        compare("joined.mkv")
+    ffmpeg(live, "-i in.mkv -f lavfi -i sine=d=24 -c:v copy talk.ts")
+    status, said = freshet(live, "record", "talk.ts", "late.mkv", "--start", "23")
+    assert status == 0 and len(picture_times(live, "late.mkv")) == FRAME_RATE, said
 
     # The same in real time, from Freshet's sender and from another one.
-    recorders = [live.start(live.program, "record", url, name) for url, name in
-                 [("rtp://127.0.0.1:5004", "sent.mkv"), ("rtp://127.0.0.1:5006", "passed.mp4"), ("udp://127.0.0.1:5008", "raw.mkv")]]
-    live.wait("the recorders", lambda: all(f":{port:04X} " in pathlib.Path("/proc/net/udp").read_text() for port in (5004, 5006, 5008)))
+    outputs = {"rtp://127.0.0.1:5004": "sent.mkv", "rtp://127.0.0.1:5006": "passed.mp4", "udp://127.0.0.1:5008": "raw.mkv"}
+    recorders = [live.start(live.program, "record", url, name) for url, name in outputs.items()]
+    sockets = pathlib.Path("/proc/net/udp")
+    live.wait("the recorders", lambda: all(f":{port:04X} " in sockets.read_text() for port in (5004, 5006, 5008)))
     for source, port in ("in.mkv", 5004), ("in.ts", 5006):
         live.start(live.program, "send", source, "--to", f"rtp://127.0.0.1:{port}")
     start = time.monotonic()
@@ -142,4 +266,5 @@ def a_still_screen_keeps_its_length(live):
 
 
 if __name__ == "__main__":
-    sys.exit(main([a_segment_is_tried_again_and_then_is_a_gap, a_dead_connection_is_opened_again, a_still_screen_keeps_its_length]))
+    sys.exit(main([a_segment_is_tried_again_and_then_is_a_gap, a_manifest_is_whole_only_with_all_of_it,
+                   an_end_in_order_is_told_from_a_break, a_dead_connection_is_opened_again, a_still_screen_keeps_its_length]))

@@ -8,6 +8,8 @@ internal import FreshetNet
 struct ReturningInput: ~Copyable {
     private static let waits = Nanoseconds.milliseconds(250)...Nanoseconds.seconds(5)
     private static let noticeInterval = Nanoseconds.milliseconds(20)
+    /// SRT ends in the same way when its peer closes, and when that has been silent for five seconds.
+    private static let srtDeathSilence = Nanoseconds.seconds(4)
 
     /// Its duration is what is left to play.
     private var options: MediaInput.Options
@@ -30,6 +32,10 @@ struct ReturningInput: ~Copyable {
     private var attemptStart = Instant.zero
     /// Somebody was told that the medium is not there.
     private var isMissed = false
+    /// When it has last given a packet.
+    private var lastGiven = Instant.zero
+    /// Live HLS or DASH has ended. Its manifest goes on listing the last segments, until the next stream begins.
+    private var hasManifestEnded = false
 
     /// What `options` open; opens nothing yet. Without `returns` its end is the end.
     init(_ options: MediaInput.Options, returns: Bool, isHosted: Bool = false, listener: RTMPListener? = nil)
@@ -70,9 +76,11 @@ struct ReturningInput: ~Copyable {
             try SRTLog.capture(in: srtLog, endingWaits: true) { () throws(StageError) in
                 medium = try MediaInput(options)
             }
+            if hasManifestEnded, medium?.timing == .stored { throw .failure("\(options.name) has ended") }
+            hasManifestEnded = false
             if let watch { medium?.setWatch(watch) }
             if let timing = medium?.timing { context.gaps?.timing = timing }
-            retryTime = nil
+            (retryTime, lastGiven) = (nil, MonotonicClock.now)
         } catch {
             // The wait was ended to report why no stream arrives. It then begins again.
             guard srtLog?.hasUrgentNotice == true || error.message == PublishPoint.endedWait.message else {
@@ -105,10 +113,22 @@ struct ReturningInput: ~Copyable {
             if self.retryTime != nil { return true }
         }
         do throws(StageError) {
+            let formerGiven = lastGiven
             if try readMedium(into: &output, context: &context) { return true }
             let isOver = medium?.isFinite == true || options.duration == .zero
-            if !returns || isOver || context.isStopping || MediaInterrupt.isRequested { return false }
-            try miss(.failure("\(options.name) has ended"), wasOpen: true, context: &context)
+            if isOver || context.isStopping || MediaInterrupt.isRequested { return false }
+            let isSRT = options.location.hasPrefix("srt:")
+            let silence = MonotonicClock.now - formerGiven
+            let hasDied = isSRT && silence >= ReturningInput.srtDeathSilence
+            guard returns else {
+                if hasDied { context.gaps?.report(.cut, before: .distantFuture, length: silence) }
+                return false
+            }
+            hasManifestEnded = medium?.timing == .segmented
+            try miss(
+                .failure("\(options.name) has ended"), wasOpen: true,
+                isInOrder: hasManifestEnded || isSRT && !hasDied,
+                context: &context)
         } catch { try miss(error, wasOpen: true, context: &context) }
         return true
     }
@@ -147,14 +167,16 @@ struct ReturningInput: ~Copyable {
         return hasMore
     }
 
-    private mutating func miss(_ reason: StageError, wasOpen: Bool, context: inout StageContext)
+    private mutating func miss(
+        _ reason: StageError, wasOpen: Bool, isInOrder: Bool = false, context: inout StageContext
+    )
         throws(StageError)
     {
         // What is wrong with the command does not become right by waiting.
         guard returns, reason.kind == .failure else { throw reason }
         if !isMissed {
             context.report(.notice("\(reason.message); waiting for it"))
-            let hasLeft = options.publishPoint?.status.hasEndedInOrder == true
+            let hasLeft = options.publishPoint?.status.hasEndedInOrder ?? isInOrder
             context.gaps?.report(hasLeft ? .pause : .outage, before: MonotonicClock.now)
         }
         isMissed = true
@@ -176,6 +198,7 @@ struct ReturningInput: ~Copyable {
 
     private mutating func greet(context: inout StageContext) {
         wait.reset()
+        lastGiven = MonotonicClock.now
         if isMissed { context.report(.notice("\(options.name) is there again")) }
         isMissed = false
         context.problem = nil
