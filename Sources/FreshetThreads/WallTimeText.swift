@@ -3,7 +3,9 @@ internal import Glibc
 
 extension WallTime {
     /// The time so many `milliseconds` after 1970.
-    package init(milliseconds: Int64) { self.init(nanoseconds: milliseconds * 1_000_000) }
+    package init(milliseconds: Int64) {
+        self.init(nanoseconds: min(milliseconds, .max / 1_000_000) * 1_000_000)
+    }
 
     /// Whole milliseconds since 1970.
     package var milliseconds: Int64 { nanoseconds / 1_000_000 }

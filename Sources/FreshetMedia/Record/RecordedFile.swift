@@ -5,7 +5,7 @@ package struct RecordedFile: Sendable, Equatable {
     /// Its path.
     package var path: String
     /// Its size.
-    package let byteCount: Int64
+    package var byteCount: Int64
     /// How long it plays.
     package var duration: Nanoseconds
     /// When it begins, in Unix milliseconds; `nil` for an input that was not live.

@@ -30,6 +30,18 @@ package struct ExcerptStart {
         }
     }
 
+    private var hasZone: Bool {
+        (try? WallTime(parsing: (isTimeOfDay ? "2000-01-01 " : "") + text, name: "")) != nil
+    }
+
+    /// All Unix milliseconds at which the local clock shows the same as at `time`: two when summer time ends.
+    private static func moments(like time: Int64) -> [Int64] {
+        let shown = WallTime(milliseconds: time).localText
+        return (-2...2).map { max(0, time + $0 * 1_800_000) }.filter {
+            WallTime(milliseconds: $0).localText == shown
+        }
+    }
+
     var mayBeTime: Bool { time != nil || isTimeOfDay }
 
     /// The Unix milliseconds of the time of day `text`, on the local day of the Unix milliseconds `other`.
@@ -55,10 +67,9 @@ package struct ExcerptStart {
         // A programme may have begun before its recording.
         let earliest = max(0, span.lowerBound - max(60_000, (duration?.count ?? 0) / 1_000_000))
         let days = stride(from: earliest, to: span.upperBound + Self.day, by: Int(Self.day / 2))
-        let times = Set(
-            time.map { [$0.milliseconds] } ?? days.compactMap { ExcerptStart.time(text, onDayOf: $0) }
-        )
-        .filter((earliest..<span.upperBound).contains).sorted()
+        let read = time.map { [$0.milliseconds] } ?? days.compactMap { ExcerptStart.time(text, onDayOf: $0) }
+        let times = Set(hasZone ? read : read.flatMap(ExcerptStart.moments))
+            .filter((earliest..<span.upperBound).contains).sorted()
         let isOffset = offset.map { $0.count / 1_000_000 < recording.milliseconds } ?? false
         if times.count == 1, !isOffset { return times[0] }
         if times.isEmpty, isOffset { return nil }
@@ -67,8 +78,10 @@ package struct ExcerptStart {
             throw .usage("start '\(text)' is not in \(recording.name), which covers \(ends[0]) to \(ends[1])")
         }
         let other = isOffset ? ", or an offset such as \((offset?.count ?? 0) / 1_000_000_000)s" : ""
+        let moment = WallTime(milliseconds: last)
+        let example = ExcerptStart.moments(like: last).count > 1 ? moment.text : moment.localText
         throw .usage(
-            "start '\(text)' is in \(recording.name) more than once; write a date and a time, such as "
-                + "'\(WallTime(milliseconds: last).localText)'\(other)")
+            "start '\(text)' is in \(recording.name) more than once; write a date and a time, such as '\(example)'\(other)"
+        )
     }
 }

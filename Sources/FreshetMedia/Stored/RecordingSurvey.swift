@@ -14,6 +14,8 @@ struct RecordingSurvey {
     private(set) var hasOthers = false
     private var media: [Found] = []
     private var indexes: [String] = []
+    /// Those whose files are all looked for. One in a folder above also lists the files of other folders.
+    private var ownIndexes: [String] = []
     private var isListed: [Bool] = []
     /// The numbers of the files, by their names and by the last two parts of their paths.
     private var byName: [Substring: [Int]] = [:]
@@ -29,6 +31,7 @@ struct RecordingSurvey {
     init(_ path: String) throws(StageError) {
         if FolderListing.isFolder(path) {
             try walk(path.hasSuffix("/") ? path : path + "/", depth: 0)
+            ownIndexes = indexes
             findIndexes(from: path + "/..")
             readIndexes()
             groupUnlisted(in: path)
@@ -118,7 +121,7 @@ struct RecordingSurvey {
         where !known.contains(path) {
             if SegmentMark(of: path) != nil, let status = stat.of(path) { add(path, status) }
         }
-        indexes = [index]
+        (indexes, ownIndexes) = ([index], [index])
         readIndexes()
         if recordings.isEmpty { throw .failure("none of the files that \(index) lists is there") }
     }
@@ -133,11 +136,33 @@ struct RecordingSurvey {
 
     // MARK: Making recordings
 
-    /// The file that `row` lists, by its name and its size. Its folder may have been renamed.
-    private func file(for row: RecordedFile) -> Int? {
-        let alike = (byEnding[Self.ending(of: row.path, partCount: 2)] ?? []).filter { !isListed[$0] }
-        let named = alike.isEmpty ? byName[Self.ending(of: row.path, partCount: 1)] ?? [] : alike
-        return named.first { !isListed[$0] && media[$0].status.st_size == row.byteCount }
+    /// The file that each of `rows` lists, if that is there. A name may have been used before, and a folder may have been
+    /// renamed, so the surest matches come first, and the newest rows.
+    private mutating func takeFiles(for rows: [RecordedFile]) -> [Int?] {
+        var numbers = [Int?](repeating: nil, count: rows.count)
+        func match(in files: [Substring: [Int]], partCount: Int, where fits: (Found, _ row: Int) -> Bool) {
+            for index in rows.indices.reversed() where numbers[index] == nil {
+                let named = files[Self.ending(of: rows[index].path, partCount: partCount)]
+                guard let number = named?.last(where: { !isListed[$0] && fits(media[$0], index) }) else {
+                    continue
+                }
+                (numbers[index], isListed[number]) = (number, true)
+            }
+        }
+        // A file that was cut short has lost its record, unlike a new one of the same name.
+        func isCutShort(_ file: Found, row: Int) -> Bool {
+            file.status.st_size < rows[row].byteCount
+                && RecordMark(of: file.path, byteCount: Int64(file.status.st_size)) == nil
+        }
+        match(in: byEnding, partCount: 2) { $0.status.st_size == rows[$1].byteCount }
+        match(in: byName, partCount: 1) { $0.status.st_size == rows[$1].byteCount }
+        match(in: byEnding, partCount: 2, where: isCutShort)
+        let paths = numbers.map { $0.map { media[$0].path } }
+        match(in: byName, partCount: 1) { file, row in
+            let neighbours = paths[max(0, row - 1)...].prefix(3).compactMap { $0.map(Folder.containing) }
+            return neighbours.contains(Folder.containing(file.path)) && isCutShort(file, row: row)
+        }
+        return numbers
     }
 
     private mutating func readIndexes() {
@@ -167,17 +192,30 @@ struct RecordingSurvey {
         var former: RecordMark?
         /// How long the files play that are gone since the last one that is there.
         var gone: Int64?
-        for var row in IndexFormat(path: index).rows() {
-            guard let number = file(for: row) else {
+        let rows = IndexFormat(path: index).rows()
+        for (listed, number) in zip(rows, takeFiles(for: rows)) {
+            var row = listed
+            guard let number else {
                 gone = (gone ?? 0) + row.milliseconds
                 continue
             }
-            isListed[number] = true
             row.path = media[number].path
             // A table of 0.6.0 has no columns for what the marks tell.
             let mark = row.hasRecord ? nil : RecordMark(of: row.path, byteCount: row.byteCount)
             row = mark?.file(at: row.path, byteCount: row.byteCount, duration: row.duration) ?? row
+            if media[number].status.st_size < row.byteCount {
+                row.shorten(to: Int64(media[number].status.st_size))
+            }
             recording.append(row, mark: mark, former: exchange(&former, with: mark), after: gone.take())
+        }
+        // A recorder may have listed a file since the folder was read.
+        if let gone, let last = recording.files.last, ownIndexes.contains(index),
+            !WriterLock.isHeld(path: index)
+        {
+            recording.files[recording.files.count - 1].gaps.append(
+                RecordingGap(
+                    cause: .deleted, time: last.endTime, length: gone, from: last.milliseconds,
+                    to: last.milliseconds))
         }
         return recording
     }

@@ -111,6 +111,15 @@ struct StoredRecording {
 }
 
 extension RecordedFile {
+    /// The file has only `byteCount` of its listed bytes. The rest is a gap.
+    mutating func shorten(to byteCount: Int64) {
+        let listed = milliseconds
+        let end = min(listed, (try? FileScan().read(path).milliseconds) ?? 0)
+        (self.byteCount, duration) = (byteCount, .milliseconds(end))
+        gaps.removeAll { $0.from > end }
+        gaps.append(RecordingGap(cause: .cut, time: endTime, length: listed - end, from: end, to: end))
+    }
+
     /// The file at `path` as its `mark` describes it. One that is not complete ends with its last write, and is cut short
     /// unless it is still being written.
     init(path: String, status: stat, mark: RecordMark?) {

@@ -4,6 +4,7 @@
 import csv
 import datetime
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -21,7 +22,7 @@ from sources import FRAME_RATE, frames_of  # noqa: E402
 from timeshift import GOP, SOURCE, Sender, clip, sent_times, text  # type: ignore[import]  # noqa: E402
 
 # The program runs in this zone, which is not a whole number of hours from UTC.
-ZONE, ZONE_NAME = datetime.timezone(datetime.timedelta(hours=5, minutes=45)), "XXX-5:45"
+ZONE, ZONE_NAME = datetime.timezone(datetime.timedelta(hours=5, minutes=45)), "NPT-5:45"
 
 
 def freshet(live, *words):
@@ -47,8 +48,8 @@ def send(live, sender, seconds):
 
 def show(live, name, seconds=20):
     """Its pictures differ from each other, and each second begins with a keyframe."""
-    made = live.run("ffmpeg", *(f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE} -f lavfi -i sine=r=48000 -t {seconds} "
-                                f"-vf noise=alls=20:allf=t -c:v mpeg2video -g {FRAME_RATE} -sc_threshold 1000000000 -c:a aac").split(), name)
+    inputs = f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE} -f lavfi -i sine=r=48000 -t {seconds} -vf noise=alls=20:allf=t"
+    made = live.run("ffmpeg", *f"{inputs} -c:v mpeg2video -g {FRAME_RATE} -sc_threshold 1000000000 -c:a aac".split(), name)
     assert made.returncode == 0, made.stderr
     return checksums(live.folder / name)[0]
 
@@ -70,7 +71,8 @@ def a_programme_is_cut_by_the_clock(live):
         status, said = freshet(live, "check", path)
         assert status == 3 and len(gap_lines(said)) == 2, said
         assert any(f"covers {local(times[0] + error)} to" in said for error in (-1, 0, 1)), said
-        for line, moment, cause in zip(gap_lines(said), silences, ["source was away", "recorder did not run"], strict=False):
+        causes = ["source was away", "recorder did not run"]
+        for line, moment, cause in zip(gap_lines(said), silences, causes, strict=False):
             assert cause in line and any(local(moment + error) in line for error in (-1, 0, 1)), (line, local(moment))
 
     def cut(start, form, seconds, name):
@@ -78,7 +80,8 @@ def a_programme_is_cut_by_the_clock(live):
         status, said = freshet(live, "record", "tv", name, "--start", local(start, form), "--duration", f"{seconds}s")
         seen = sent_times((live.folder / name).read_bytes())
         needed = [each for each in times if start + GOP <= each < start + seconds - 2 * GOP]
-        assert set(needed) <= set(seen) and start - 3 * GOP < seen[0] and seen[-1] < start + seconds + GOP, (start, seen, times)
+        assert set(needed) <= set(seen), (start, seen, times)
+        assert start - 3 * GOP < seen[0] and seen[-1] < start + seconds + GOP, (start, seen)
         assert seen == sorted(set(seen))
         return status, said.splitlines()[-1]
 
@@ -98,7 +101,8 @@ def a_programme_is_cut_by_the_clock(live):
 def a_part_is_copied_from_an_offset(live):
     pictures = show(live, "in.ts")
     for kind in "ts", "mkv", "mp4":
-        assert freshet(live, "record", "in.ts", f"{kind}/%03d.{kind}", "--segment", "3s", "--index", f"{kind}/i.jsonl")[0] == 0
+        options = ["--segment", "3s", "--index", f"{kind}/i.jsonl"]
+        assert freshet(live, "record", "in.ts", f"{kind}/%03d.{kind}", *options)[0] == 0
         # A copy without extended attributes and without its index is one recording too.
         shutil.copytree(live.folder / kind, live.folder / f"{kind}-copy", copy_function=shutil.copyfile,
                         ignore=shutil.ignore_patterns("*.jsonl"))
@@ -125,8 +129,11 @@ def check_finds_the_gaps_of_any_file(live):
         assert status == 0 and said.endswith(f"{name} is whole\n"), said
     for name in "hole.ts", "hole.mkv":
         status, said = freshet(live, "check", name)
-        assert status == 3 and len(gap_lines(said)) == 1 and re.search(r"at 0:00:0[45] for (2\.[89]|3\.[012]) s", said), said
-    assert freshet(live, "check", "short.ts")[0] == 3
+        assert status == 3 and len(gap_lines(said)) == 1, said
+        assert re.search(r"at 0:00:0[45] for (2\.[89]|3\.[012]) s", said), said
+    film = (live.folder / "whole.mkv").read_bytes()
+    (live.folder / "zeros.mkv").write_bytes(film[:len(film) // 2].ljust(len(film), b"\0"))
+    assert [freshet(live, "check", name)[0] for name in ("short.ts", "zeros.mkv")] == [3, 3]
 
     assert freshet(live, "record", "whole.ts", "r/%03d.ts", "--segment", "3s", "--index", "r/i.csv")[0] == 0
     assert freshet(live, "check", "r")[0] == 0
@@ -140,10 +147,70 @@ def check_finds_the_gaps_of_any_file(live):
         (live.folder / "r/i.csv").unlink(missing_ok=True)
 
 
+def damaged_segments_are_gaps(live):
+    show(live, "in.ts", 30)
+
+    def gaps_of(folder):
+        status, said = freshet(live, "check", folder)
+        assert status == 3 and freshet(live, "record", folder, f"{folder}.mkv")[0] == 3, said
+        return gap_lines(said)
+
+    for folder in "gone", "first":
+        options = ["--segment", "6s", "--index", f"{folder}/i.csv"]
+        assert freshet(live, "record", "in.ts", f"{folder}/%01d.ts", *options)[0] == 0
+    (live.folder / "gone/5.ts").unlink()
+    assert gaps_of("gone") == ["gap at 0:00:24 for 6.0 s: its files are gone (in gone/4.ts)"]
+    (live.folder / "first").rename(live.folder / "short")
+    for name in "short/2.ts", "short/5.ts":
+        os.truncate(live.folder / name, (live.folder / name).stat().st_size // 376 * 188)
+    causes = [line.split(": ")[1] for line in gaps_of("short")]
+    assert causes == [f"the stream was cut short (in short/{number}.ts)" for number in (2, 5)], causes
+
+    (live.folder / "other").mkdir()
+    assert live.run("ffmpeg", *"-i in.ts -c copy -f segment -segment_time 4 other/%d.ts".split()).returncode == 0
+    assert freshet(live, "check", "other")[0] == 0
+    for number in range(2, 6):
+        (live.folder / f"other/{number}.ts").unlink()
+    status, said = freshet(live, "check", "other")
+    assert status == 3 and len(gap_lines(said)) == 1 and "before other/6.ts" in said, said
+
+
+def a_time_names_one_moment(live):
+    """Two days have files of the same name and size. On the second, summer time ends at 01:00 UTC."""
+    show(live, "in.ts", 4)
+    stream = (live.folder / "in.ts").read_bytes()
+    rows = [("30/a.ts", "2027-10-30T00:30:00Z"), ("31/a.ts", "2027-10-31T00:30:00Z"), ("31/b.ts", "2027-10-31T01:30:00Z")]
+    (live.folder / "r/31").mkdir(parents=True)
+    for name, _ in rows[1:]:
+        (live.folder / "r" / name).write_bytes(stream)
+    lines = [f"r/{name},0.000,4.000,{len(stream)},{moment},0.000,\n" for name, moment in rows]
+    (live.folder / "r/i.csv").write_text("".join(["file,start,duration,bytes,time,missing,gaps\n", *lines]))
+
+    def cut(start):
+        words = ["record", "r", "out.mkv", "--overwrite", "--duration", "2s", "--start", start]
+        done = live.run("env", "TZ=CET-1CEST,M3.5.0,M10.5.0/3", live.program, *words)
+        return done.returncode, done.stderr.decode()
+
+    assert "which covers 2027-10-31" in cut("2027-10-30 02:30:01")[1]
+    status, said = cut("2027-10-31 02:30:01")
+    assert status == 2 and "more than once" in said, said
+    for start in re.search("such as '(.*)'", said)[1], "2027-10-31T02:30:01+02:00":
+        assert cut(start) == (0, "freshet: out.mkv is whole\n")
+
+
+def segments_of_audio_have_their_lengths(live):
+    show(live, "in.ts", 12)
+    for kind in "mp3", "aac":
+        options = ["--segment", "3s", "--index", f"{kind}/i.csv"]
+        assert freshet(live, "record", "in.ts", f"{kind}/%02d.{kind}", *options)[0] == 0
+        assert "plays for 0:00:12" in freshet(live, "check", kind)[1]
+
+
 def a_channel_tells_its_gaps(live):
     """The index, the hook and the API have the same gaps. The segment that is open in a crash can be replayed."""
     hook = '[ $FRESHET_EVENT != segment ] || echo "$FRESHET_FILE,$FRESHET_TIME,$FRESHET_MISSING,$FRESHET_GAPS" >> hooked'
-    channel = {"source": SOURCE, "rewind": "1h", "record": RECORD | {"segment": "10min", "index": "index.csv"}, "hook": hook}
+    record = RECORD | {"segment": "10min", "index": "index.csv"}
+    channel = {"source": SOURCE, "rewind": "1h", "record": record, "hook": hook}
     sender = Sender(live)
     service = live.serve({"channels": {"c": channel}})
     send(live, sender, 4)
@@ -168,7 +235,8 @@ def a_channel_tells_its_gaps(live):
     assert service.wait(DEADLINE_SECONDS) == 0
     with open(live.folder / "index.csv") as file:
         rows = [",".join(row[name] for name in ("file", "time", "missing", "gaps")) for row in csv.DictReader(file)]
-    assert sorted((live.folder / "hooked").read_text().splitlines()) == rows and len(rows) == len(list(live.folder.glob("segments/*.ts")))
+    assert sorted((live.folder / "hooked").read_text().splitlines()) == rows
+    assert len(rows) == len(list(live.folder.glob("segments/*.ts")))
     status, said = freshet(live, "check", "segments")
     assert status == 3 and len(gap_lines(said)) == 2 and "keyframes" not in said, said
 
@@ -177,7 +245,8 @@ def an_unclear_limit_refuses_only_its_channel(live):
     old = live.folder / "segments/00001.ts"
     old.parent.mkdir()
     old.write_bytes(b"G" * 188)
-    live.serve({"channels": {"a": {"source": SOURCE, "record": RECORD | {"keep": 7}}, "b": {"source": "udp://127.0.0.1:5006"}}})
+    channels = {"a": {"source": SOURCE, "record": RECORD | {"keep": 7}}, "b": {"source": "udp://127.0.0.1:5006"}}
+    live.serve({"channels": channels})
     assert "7d" in log(live) and old.exists()
     listed = json.loads(live.request("/api/channels", token=API_TOKEN)[1])["channels"]
     assert [channel["name"] for channel in listed if channel["state"] != "failed"] == ["b"], listed
@@ -186,4 +255,5 @@ def an_unclear_limit_refuses_only_its_channel(live):
 
 if __name__ == "__main__":
     sys.exit(main([a_programme_is_cut_by_the_clock, a_part_is_copied_from_an_offset, check_finds_the_gaps_of_any_file,
+                   damaged_segments_are_gaps, a_time_names_one_moment, segments_of_audio_have_their_lengths,
                    a_channel_tells_its_gaps, an_unclear_limit_refuses_only_its_channel]))

@@ -11,6 +11,7 @@ final class RecordingBench {
     let catalog: RecordingCatalog
     var notices: [String] { log.lines }
     private let log = Log()
+    private let run = UInt32.random(in: 0...UInt32.max)
     private var count: Int64 = 0
 
     init(_ options: Recorder.Options) throws {
@@ -30,7 +31,8 @@ final class RecordingBench {
         let file = try files.next(at: seconds)
         try file.write(text: text)
         try catalog.add(
-            file, mark: RecordMark(), startMicroseconds: count * 2_000_000, durationMicroseconds: 2_000_000)
+            file, mark: RecordMark(run: run, number: Int(count) + 1), startMicroseconds: count * 2_000_000,
+            durationMicroseconds: 2_000_000)
         count += 1
         return file.path
     }
