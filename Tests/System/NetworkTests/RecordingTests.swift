@@ -129,7 +129,7 @@ struct RecordingTests {
                 "record", "tcp://127.0.0.1:\(port)", scratch.file("out." + ending), "--duration", "12s",
                 "--segment", "1h", "--index", index)
             let ended = try await recorder.end(within: 60)
-            #expect(ended.status == 0 && ended.errors.contains("the duration is over"), "\(ended)")
+            #expect(ended.status == 3 && ended.errors.contains("the duration is over"), "\(ended)")
             #expect(String(decoding: scratch.bytes("index.csv"), as: UTF8.self).contains("out-00001"))
             server.signal(SIGTERM)
         }
@@ -164,7 +164,8 @@ struct RecordingTests {
             }
             sender.signal(SIGKILL)
             let ended = try await recorder.end(within: 15)
-            #expect(ended.status == 0, "\(ended)")
+            // The sender has not ended its stream.
+            #expect(ended.status == 3 && ended.errors.contains("the source was away"), "\(ended)")
             #expect(scratch.bytes("out.ts").count % 188 == 0)
         }
     }
@@ -230,7 +231,8 @@ struct RecordingTests {
             let second = try Freshet.start("send", input, "--to", place.url())
             try await wait(for: "word of the second source") { recorder.errors.contains("the source is now") }
             try await second.stop()
-            #expect(try await recorder.end().status == 0)
+            let ended = try await recorder.end()
+            #expect(ended.status == 3 && ended.errors.contains("incomplete: 1 gap"), "\(ended)")
         }
     }
 
