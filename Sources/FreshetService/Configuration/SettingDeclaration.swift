@@ -250,8 +250,8 @@ extension [SettingDeclaration] {
                 + "an RTP or UDP destination, or a publisher."),
         Element(
             "timeout", .parts([.source]),
-            "How long the source may be silent before it is opened again. The default is 10s for a "
-                + "server or a publisher, and otherwise no limit."),
+            "How long the source may be silent before it is opened again. The default is 8s for a "
+                + "server, 10s for a publisher, and otherwise no limit."),
         Element(
             "latency", .parts(ChannelPart.senders.union([.source])),
             "How long a missing packet is waited for. A channel that receives a stream waits so long itself, by "
