@@ -25,7 +25,8 @@ from sources import FRAME_RATE, PORT, Plan, Server, frames_of, send_datagrams  #
 SECONDS = 16
 GOP = 5
 # Every container takes these pictures as they are, so their checksums tell them apart.
-CLIP = (f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE}:d={SECONDS} -f lavfi -i sine=r=48000:d={SECONDS} -vf noise=alls=20:allf=t "
+CLIP = (f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE}:d={SECONDS} -f lavfi -i sine=r=48000:d={SECONDS} "
+        "-vf noise=alls=20:allf=t "
         f"-c:v mpeg2video -g {GOP} -sc_threshold 1000000000 -b:v 150k -c:a aac -b:a 32k -muxdelay 0.1")
 TRIALS_PER_CORE = 6
 # A gap's length and place may be off by so many seconds.
@@ -87,7 +88,8 @@ class Trial:
         words += ["--stay", "--timeout", "10min"] * (self.source == "http")
         if how == "full":
             variables = {"DISK_ROOT": self.disk, "DISK_SPACE": self.chance.randint(100_000, 200_000)}
-            words = ["env", f"LD_PRELOAD={self.work}/disk.so", *(f"{name}={value}" for name, value in variables.items()), *words]
+            settings = [f"{name}={value}" for name, value in variables.items()]
+            words = ["env", f"LD_PRELOAD={self.work}/disk.so", *settings, *words]
         recorder = self.live.start(*words)
         if not url:
             self.live.wait("the recorder", lambda: f":{PORT:04X} " in pathlib.Path("/proc/net/udp").read_text())
@@ -113,7 +115,8 @@ class Trial:
             else:
                 # A fragment that was cut short is removed when its file is listed.
                 lost = pictures - {self.numbers.get(each) for each in checksums(path)[0]}
-                assert len(lost) <= FRAME_RATE // 2 + 1 and min(lost, default=1 << 30) > max(pictures - lost, default=-1), path.name
+                assert len(lost) <= FRAME_RATE // 2 + 1, path.name
+                assert min(lost, default=1 << 30) > max(pictures - lost, default=-1), path.name
                 self.contents[path] = path.read_bytes()
         new = sorted(self.media() - set(self.pictures))
         for path, sums in zip(new, checksums(*new), strict=True):
@@ -131,9 +134,11 @@ class Trial:
         for row in rows:
             gaps = row["gaps"]
             if isinstance(gaps, str):
-                gaps = [dict(zip(["time", "duration", "cause", "from"], word.split("/"), strict=False)) for word in gaps.split()]
+                names = ["time", "duration", "cause", "from"]
+                gaps = [dict(zip(names, word.split("/"), strict=False)) for word in gaps.split()]
             for gap in gaps:
-                yield float(row["start"]) - float(rows[0]["start"]) + float(gap["from"]), float(gap["duration"]), gap["cause"]
+                start = float(row["start"]) - float(rows[0]["start"])
+                yield start + float(gap["from"]), float(gap["duration"]), gap["cause"]
 
     def run(self, is_first):
         ways = {"rtp": ["end", "end", "signal"], "udp": ["signal"] * 2, "http": ["signal"] * 2, "hls": ["end"] * 2}
@@ -146,7 +151,8 @@ class Trial:
         last = max(present)
         # A picture before a hole may be cut short, and a new file after one waits for a keyframe.
         excused = {number for hole in plan.holes for number in range(hole.start - 1, hole.stop + GOP)}
-        assert set(range(last - (0 if is_clean else FRAME_RATE))) - present <= excused, sorted(set(range(last)) - present - excused)
+        missing = set(range(last - (0 if is_clean else FRAME_RATE))) - present
+        assert missing <= excused, sorted(missing - excused)
         assert not any(plan.is_lost(number) for number in present) and (how != "end" or last == plan.end - 1)
         assert status == {"end": 3 * bool(plan.holes), "signal": 0, "kill": -signal.SIGKILL, "full": 1}[how], (status, line)
         assert ("is whole" in line) == (is_clean and not plan.holes), line

@@ -40,7 +40,7 @@ class Origin(http.server.SimpleHTTPRequestHandler):
     """Serves a folder. `faults` has the answers that a path gets first: a status, or the name of a fault."""
 
     protocol_version = "HTTP/1.1"
-    faults = {}
+    faults: dict[str, list[int | str | None]] = {}
     needs_cookie = False
 
     @classmethod
@@ -179,7 +179,7 @@ def an_end_in_order_is_told_from_a_break(live):
 
 
 class Camera:
-    """Sends `stream` to each client, and then nothing. The kernel forgets the first connection if `dies`, as in a power cut."""
+    """Sends `stream` to each client, and then nothing. If it `dies`, the kernel forgets the first connection."""
 
     def __init__(self, live, port, stream, dies):
         self.listener = live.enter_context(socket.create_server(("127.0.0.1", port)))
@@ -217,8 +217,8 @@ def a_dead_connection_is_opened_again(live):
 
 def a_still_screen_keeps_its_length(live):
     """Nothing is written for 20 s, as by a screen recorder that leaves out equal pictures."""
-    ffmpeg(live, f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE} -t 24 -vf select=lt(t\\,2)+gte(t\\,22) -fps_mode passthrough "
-                 f"-c:v libx264 -preset ultrafast -g {FRAME_RATE} in.mkv")
+    ffmpeg(live, f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE} -t 24 -vf select=lt(t\\,2)+gte(t\\,22) "
+                 f"-fps_mode passthrough -c:v libx264 -preset ultrafast -g {FRAME_RATE} in.mkv")
     ffmpeg(live, "-i in.mkv -c copy in.ts")
     times = picture_times(live, "in.mkv")
 
@@ -267,4 +267,5 @@ def a_still_screen_keeps_its_length(live):
 
 if __name__ == "__main__":
     sys.exit(main([a_segment_is_tried_again_and_then_is_a_gap, a_manifest_is_whole_only_with_all_of_it,
-                   an_end_in_order_is_told_from_a_break, a_dead_connection_is_opened_again, a_still_screen_keeps_its_length]))
+                   an_end_in_order_is_told_from_a_break, a_dead_connection_is_opened_again,
+                   a_still_screen_keeps_its_length]))
