@@ -55,7 +55,7 @@ public enum APIDescription {
     private static let keywords: Set = [
         "type", "enum", "oneOf", "required", "properties", "additionalProperties", "items", "maxItems",
         "minimum",
-        "maximum", "format", "description", "example",
+        "maximum", "format", "description", "example", "nullable",
     ]
 
     /// Fails the test if `status` and `body`, which curl got for `path` with `curlOptions`, are not as described.
@@ -98,6 +98,7 @@ public enum APIDescription {
             let target = reference.split(separator: "/").dropFirst().reduce(root as JSON?) { $0?[String($1)] }
             return target.map { problems(of: value, by: $0, at: place) } ?? ["\(reference) is missing"]
         }
+        if value == .null, schema["nullable"] == .flag(true) { return [] }
         if let type = schema["type"]?.text, !value.types.contains(type) { return ["\(place) is no \(type)"] }
         var found = Set(schema.members.keys).subtracting(keywords).map { "\($0) cannot be checked" }
         if schema["enum"]?.items.contains(value) == false { found.append("\(place) may not be \(value)") }

@@ -207,7 +207,7 @@ struct RTMPPublisherTests {
         publisher.signal(SIGSTOP)
         let outcome = try await listener.end(within: 60)
         #expect(
-            outcome.status == 1 && outcome.errors.contains("broke off") && !outcome.errors.contains("k3y"),
+            outcome.status == 3 && outcome.errors.contains("broke off") && !outcome.errors.contains("k3y"),
             "\(outcome)")
         #expect(try await !frames(scratch.file("cut.ts"))[0].isEmpty)
         _ = try await publisher.stop(SIGKILL)

@@ -71,7 +71,8 @@ struct CameraTests {
         let ended = try await Freshet.run(
             "record", url, scratch.file("a.mkv"), "--duration", "2s", "--user-agent", "Box/1.0",
             "--input-options=\(options)", "--stats", scratch.file("stats"), within: 60)
-        #expect(ended.status == 0 && camera.output == "ready\n\(used) Box/1.0\n", "\(ended) \(camera.output)")
+        #expect(ended.status == (used == "udp" ? 3 : 0), "\(ended)")
+        #expect(camera.output == "ready\n\(used) Box/1.0\n", "\(camera.output)")
         #expect(try Statistics(scratch.file("stats"))["lost"] == (used == "udp" ? 3 : 0))
         #expect(ended.errors.contains("3 packets lost") == (used == "udp"), "\(ended)")
     }

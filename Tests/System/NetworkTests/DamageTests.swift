@@ -94,8 +94,8 @@ struct DamageTests {
                 "run", "demux input=\(input) ! packetize ! pace ! \(damage) ! udp-send to=\(place.url())")
             #expect(sent.status == 0, "\(sent)")
             let ended = try await recorder.end(within: 10)
-            #expect(ended.status == 0, "\(ended)")
             let counted = try Statistics(scratch.file("stats"))
+            #expect(ended.status == (counted["lost"] > 0 ? 3 : 0), "\(ended)")
             return Impaired(input: input, recording: output, counted: counted, scratch: scratch)
         }
     }
@@ -141,7 +141,7 @@ struct DamageTests {
             let second = try await Freshet.run("send", input, "--to", place.url())
             #expect(second.status == 0, "\(second)")
             let ended = try await recorder.end(within: 10)
-            #expect(ended.status == 0, "\(ended)")
+            #expect(ended.status == 3 && ended.errors.contains("the source was away"), "\(ended)")
             let whole = try #require(FileManager.default.contents(atPath: input))
             let got = scratch.bytes("out.ts")
             #expect(got.count > before)

@@ -120,7 +120,9 @@ struct InterfaceTests {
             try await expectGrowth(of: output, "the stream from the new address")
             let sent = try await sender.stop()
             #expect(sent.errors.contains("sends from \(change.source) now"), "\(sent)")
-            #expect(try await recorder.end(within: 10).status == 0)
+            // What is sent while the host has no address is lost.
+            let ended = try await recorder.end(within: 10)
+            #expect(ended.status == (ended.errors.contains("is whole") ? 0 : 3), "\(ended)")
             host.signal(SIGKILL)
         }
     }

@@ -104,7 +104,7 @@ struct RecordingTests {
             try await wait(for: "bytes in the recording", within: 30) { fileSize(output) > 0 }
             try await sender.stop(SIGKILL)
             let ended = try await recorder.end(within: 60)
-            #expect(ended.status == 0 && ended.errors.contains("the duration is over"), "\(ended)")
+            #expect(ended.status == 3 && ended.errors.contains("the duration is over"), "\(ended)")
         }
     }
 

@@ -81,8 +81,11 @@ struct ChannelPartTests {
         .file: (
             [
                 ["cache": "'$dir/cache'"], ["cache-size": "'100M'"], ["serve": "'$tcp1'"],
-                ["serve-rate": "'9M'"], ["linger": "1"],
-                ["cache": "", "cache-size": "", "serve": "", "serve-rate": "", "linger": ""],
+                ["serve-rate": "'9M'"], ["linger": "1"], ["cache-keep": "'1h'"],
+                [
+                    "cache": "", "cache-keep": "", "cache-size": "", "serve": "", "serve-rate": "",
+                    "linger": "",
+                ],
                 ["announce": "true"], ["title": "'Talk'"], ["announce": ""],
                 ["backup": "'$clip'", "backup-after": "'20s'"], ["backup": "", "backup-after": ""],
             ],

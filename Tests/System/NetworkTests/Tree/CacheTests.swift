@@ -179,7 +179,7 @@ struct CacheTests {
         let ended = try await Freshet.run(
             "record", String(url), cache + ".ts", "--from", "start", "--heal", "--heal-for", "1", "--secret",
             secret)
-        #expect(ended.status == 0 && ended.errors.contains("1 packets are lost"), "\(ended)")
+        #expect(ended.status == 3 && ended.errors.contains("1 packets are lost"), "\(ended)")
         #expect(!ended.errors.contains("no source yet"), "\(ended)")
         let expected =
             sent.prefix(100 * payload) + sent.prefix((slots.count - 1) * payload).dropFirst(101 * payload)

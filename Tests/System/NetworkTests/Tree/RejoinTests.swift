@@ -62,7 +62,7 @@ struct RejoinTests {
             try Statistics(scratch.file("source")), try Statistics(scratch.file("viewer"))
         )
         let recorded = received["received"] - received["duplicates"] - received["late"]
-        #expect(ended.status == 0 && received["lost"] > 500, "\(ended)")
+        #expect(ended.status == 3 && received["lost"] > 500, "\(ended)")
         #expect(recorded + received["lost"] == sent["cached"], "\(ended)")
     }
 

@@ -56,7 +56,7 @@ struct TreeCongestionTests {
                 .map { String(decoding: $0, as: UTF8.self).contains(":138C ") } ?? false
         }
         try await network.start(0, "send", low, "--to", fallback).end()
-        #expect(try await viewers[1].end().status == 0)
+        #expect(try await viewers[1].end().status == 3)
         let sent = try Data(contentsOf: URL(fileURLWithPath: low))
         #expect(scratch.bytes("1.ts").suffix(sent.count) == sent)
 
@@ -73,7 +73,7 @@ struct TreeCongestionTests {
         }
         try await source.process.stop()
         let paused = try await viewers[2].end(within: 40)
-        #expect(paused.status == 0 && paused.errors.contains("ended during the pause"), "\(paused)")
+        #expect(paused.status == 3 && paused.errors.contains("ended during the pause"), "\(paused)")
         #expect(paused.errors.contains("packets of the stream are missing"), "\(paused)")
     }
 
