@@ -17,7 +17,7 @@ DESTINATIONS = [
 ]
 FLAGS = [
     "loop", "reconnect", "insecure", "stay", "bridge", "no-forward", "standby", "heal", "plain", "require-token", "parity",
-    "play", "peers", "no-overwrite", "overwrite",
+    "play", "fullscreen", "segment-align", "peers", "no-overwrite", "overwrite",
 ]
 OPTIONS = {name: ["true", "true", "true", "false"] for name in FLAGS} | {
     "to": DESTINATIONS,
@@ -39,7 +39,8 @@ OPTIONS = {name: ["true", "true", "true", "false"] for name in FLAGS} | {
     "stripes": ["3"], "timeout": ["0", "7"], "tls-certificate": ["certificate.pem"], "tls-key": ["certificate.pem"],
     "token": ["abc"], "token-file": ["api-token"], "transcode": ["auto", "off", "all", "all"],
     "transport": ["auto", "udp", "tcp"], "ts-packets": ["4", "7"], "ttl": ["4"], "uplink": ["20M"],
-    "user-agent": ["Player"], "video-rate": ["1M"], "wait-viewers": ["2"],
+    "user-agent": ["Player"], "video-rate": ["1M"], "wait-viewers": ["2"], "title": ["Talk"],
+    "subtitles": ["auto", "off"], "subtitles-burn": ["de"], "tile": ["2x2:1"], "delay": ["100ms"],
 }
 # The options of every run that have no effect on its stages.
 GENERAL = ["stats", "quiet", "verbose", "threads", "seed", "show-pipeline", "dry-run", "help"]
@@ -51,7 +52,7 @@ DECISIVE = [
 ]
 
 NOT_FOR_CHANNELS = ["out", "play", "player", "no-overwrite", "overwrite", "receive-fec", "start", "tls-certificate",
-                    "tls-key"]
+                    "tls-key", "fullscreen", "tile", "delay"]
 SETTINGS: dict = {name: texts for name, texts in OPTIONS.items() if name not in NOT_FOR_CHANNELS}
 SETTINGS.update({
     "http": [True, False], "tree": [True], "rewind": ["1h"],
