@@ -53,6 +53,17 @@ struct CutShortFile: ~Copyable {
             && fsync(descriptor) == 0
     }
 
+    /// Cuts off the beginning of an MP4 fragment that has no media data yet. FFmpeg would refuse the whole file for it.
+    func dropPartialHeader() {
+        let head = read(at: 0, count: 8)
+        guard head.span.bytes.uint32(at: 4) == CutShortFile.fileType else { return }
+        let whole = endOfFragments(before: byteCount)
+        let header = read(at: whole, count: 8)
+        if whole > 0, whole + Int64(header.span.bytes.uint32(at: 0)) + 8 > byteCount {
+            ftruncate(descriptor, off_t(whole))
+        }
+    }
+
     /// Bytes behind the file's end are zeros.
     private func read(at position: Int64, count: Int) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)

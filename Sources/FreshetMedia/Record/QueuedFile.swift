@@ -1,6 +1,7 @@
 import FreshetCore
 import FreshetThreads
 import Glibc
+import Synchronization
 
 /// A file of a recording, as its writer sees it. Its bytes go into blocks, which the ``RecordingDisk`` writes.
 final class QueuedFile: MuxedBytes {
@@ -10,8 +11,15 @@ final class QueuedFile: MuxedBytes {
         /// False where each sync would store the whole file again.
         var isSyncedWhileOpen = true
         let sidecar: SidecarWriter?
+        /// Set by the writer. It is stored before the next bytes, which may follow a gap that only it tells of.
+        let newMark = Mutex<RecordMark?>(nil)
 
         init(sidecar: SidecarWriter?) { self.sidecar = sidecar }
+
+        /// Stores ``newMark``, if there is one.
+        func writeMark() {
+            if let file, let mark = newMark.withLock({ $0.take() }) { mark.write(to: file.descriptorPath) }
+        }
     }
 
     /// Bytes that follow each other in a file. More are added until the writing thread takes them.

@@ -166,9 +166,8 @@ final class RecordingDisk {
 
     private func saveMark(of file: QueuedFile) {
         if file.mark.number == newestMark?.number { newestMark = file.mark }
-        writes.add(isUrgent: false) { [target = file.target, mark = file.mark] in
-            if let file = target.file { mark.write(to: file.descriptorPath) }
-        }
+        file.target.newMark.withLock { [mark = file.mark] in $0 = mark }
+        writes.add(isUrgent: false) { [target = file.target] in target.writeMark() }
     }
 
     /// The recording has ended when its last file was complete already. Enters the gaps that follow that.
@@ -217,7 +216,12 @@ final class RecordingDisk {
         if isUrgent { writes.hurry() }
         writes.add(isUrgent: false) { [unsynced, spares] () throws(StageError) in
             guard let file = target.file else { return }
-            try file.write(block.take(), at: position)
+            let bytes = block.take()
+            target.writeMark()
+            do throws(StageError) { try file.write(bytes, at: position) } catch {
+                if file.canSeek { CutShortFile(path: RealPath.of(file.path))?.dropPartialHeader() }
+                throw error
+            }
             target.sidecar?.write(beside: file)
             if target.isSyncedWhileOpen { unsynced.add(file) }
             spares.blocks.withLock { if $0.count < RecordingDisk.spareLimit { $0.append(block) } }

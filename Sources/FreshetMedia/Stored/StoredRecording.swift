@@ -32,10 +32,10 @@ struct StoredRecording {
         var all: [(gap: RecordingGap, path: String, offset: Int64)] = []
         var offset: Int64 = 0
         for file in files {
-            for gap in file.gaps where offset + gap.to > 0 || gap.cause == .loss || gap.cause == .segment {
+            for gap in file.gaps where offset + gap.to > 0 || [.loss, .segment, .cut].contains(gap.cause) {
                 // A file is cut short when its recorder stops.
                 if gap.cause == .restart || gap.cause == .cut, let last = all.last, last.gap.cause == .cut,
-                    last.offset + last.gap.to >= offset
+                    last.offset + last.gap.to >= offset + gap.from
                 {
                     all.removeLast()
                 }
