@@ -148,7 +148,8 @@ def main(path, seeds, folder):
     programs = [Program(released, folder / "release", version), Program(path, folder / "program", version)]
     comparison = Comparison(*programs)
     stored = [f"pipelines/{command}.json5" for command in COMMANDS]
-    parts = write_part_files(commit, programs)
+    # Some parts need the options of one command, so the release itself refuses their files.
+    parts = [path for path in write_part_files(commit, programs) if programs[0].help(path, "-h").status == 0]
     for subject in COMMANDS + stored + parts:
         comparison.compare_help(subject)
     for seed in seeds:
