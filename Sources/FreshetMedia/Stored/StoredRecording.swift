@@ -102,7 +102,7 @@ struct StoredRecording {
         let isNewRun = mark != nil && (former == nil ? mark?.number == 1 : !isSameRun)
         // A file that was recorded twice lacks nothing.
         guard isDeleted || isNewRun && length != nil else { return }
-        file.gaps.removeAll { $0.to == 0 }
+        file.gaps.removeAll { $0.to == 0 && $0.cause != .cut }
         let time = file.time == nil ? nil : end
         file.gaps.insert(
             RecordingGap(cause: isDeleted ? .deleted : .restart, time: time, length: length ?? gone ?? 0),
@@ -128,9 +128,10 @@ extension RecordedFile {
         self = mark.file(at: path, byteCount: byteCount, duration: .milliseconds(mark.end?.duration ?? 0))
         guard mark.end == nil else { return }
         let resumed = gaps.last?.to ?? 0
-        let end =
-            mark.time(at: resumed).map { resumed + max(0, status.modificationMilliseconds - $0) }
-            ?? (try? FileScan().read(path).milliseconds) ?? 0
+        // The time of the last write spares reading a large file. It is too early where the first frames came in a burst.
+        let written = mark.time(at: resumed).map { resumed + max(0, status.modificationMilliseconds - $0) }
+        let isRead = written == nil || byteCount < 16 << 20
+        let end = (isRead ? try? FileScan().read(path).milliseconds : nil) ?? written ?? 0
         duration = .milliseconds(end)
         if !WriterLock.isHeld(path: path) {
             gaps.append(RecordingGap(cause: .cut, time: endTime, from: end, to: end))
