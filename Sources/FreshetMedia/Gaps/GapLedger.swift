@@ -58,7 +58,7 @@ final class GapLedger: @unchecked Sendable {
 
     /// Adds a gap that ends now, behind what has been written to `pipe`.
     func add(_ finding: GapFinder.Finding, behind pipe: BytePipe?) {
-        let place = pipe.map { (pipe: $0, byteCount: $0.writtenCount) }
+        let place = pipe.map { (pipe: $0, byteCount: $0.markBoundary()) }
         state.withLock { state in
             guard !state.isClosed else { return }
             state.entries.append(Entry(finding: finding, end: state.now, place: place))

@@ -13,6 +13,8 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
     private var head = 0
     private var count = 0
     private var totalCount: Int64 = 0
+    /// The counts of written bytes at which a read ends, rising.
+    private var boundaries: ArraySlice<Int64> = []
     private var isClosed = false
     private var isClosedEarly = false
     private var isAbandoned = false
@@ -85,8 +87,15 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
         return isAbandoned
     }
 
-    /// How many bytes were put in, and how many of those are out again.
-    var writtenCount: Int64 { condition.withLock { totalCount } }
+    /// Keeps what was put in so far from being read together with what follows. Returns how many bytes that is.
+    func markBoundary() -> Int64 {
+        condition.withLock {
+            if count > 0, boundaries.last != totalCount { boundaries.append(totalCount) }
+            return totalCount
+        }
+    }
+
+    /// How many bytes are out again.
     var readCount: Int64 { condition.withLock { totalCount - Int64(count) } }
 
     /// True when the writer has given everything.
@@ -110,8 +119,10 @@ final class BytePipe: MediaBytes, @unchecked Sendable {
     }
 
     private func take(into buffer: UnsafeMutableRawBufferPointer) -> Int {
-        let taken = min(buffer.count, count, storage.count - head)
-        if taken == 0 { return 0 }
+        let available = boundaries.first.map { count - Int(totalCount - $0) } ?? count
+        let taken = min(buffer.count, available, storage.count - head)
+        if taken <= 0 { return 0 }
+        if taken == available { _ = boundaries.popFirst() }
         buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: storage[head..<head + taken]))
         if count == storage.count { condition.broadcast() }
         head = (head + taken) % storage.count

@@ -27,7 +27,7 @@ final class FrameRecording: FrameWriter {
     }
 
     /// How far a track may be behind the leading one, in microseconds, before a file is completed without it.
-    private static let longestLag: Int64 = 2_000_000
+    static let longestLag: Int64 = 2_000_000
     /// A track that is so far behind has stopped, and is not waited for at a cut.
     private static let stopTimeout: Int64 = 5_000_000
     private static let keyframeTimeout = StreamCutter.keyframeTimeoutMicroseconds

@@ -36,11 +36,15 @@ final class QueuedFile: MuxedBytes {
         deinit { storage.deallocate() }
 
         /// Adds as many of `bytes` as fit, and returns their number; `nil` once the block of `generation` is taken.
+        ///
+        /// It leaves them all to the next block rather than split them. A crash would otherwise leave a part of an MP4
+        /// fragment's header, for which FFmpeg refuses the whole file.
         func append(_ bytes: UnsafeRawBufferPointer, generation: Int) -> Int? {
             condition.lock()
             defer { condition.unlock() }
             guard generation == self.generation else { return nil }
             let added = min(bytes.count, storage.count - count)
+            if added < bytes.count, count > 0 { return 0 }
             UnsafeMutableRawBufferPointer(rebasing: storage[count...])
                 .copyMemory(from: UnsafeRawBufferPointer(rebasing: bytes[..<added]))
             count += added

@@ -96,7 +96,9 @@ final class RecordingCatalog {
             options.gapHistory?[endOf: options.path] ?? last.flatMap { $0.endTime ?? $0.modificationTime }
         guard let time, let end else { return }
         let gap = RecordingGap(cause: .restart, time: min(end, time), length: max(0, time - end))
-        options.gapHistory?.add(gap)
+        // A run that has completed no file has reported the beginning of the same gap.
+        let former = options.gapHistory?.tally.recent.last { $0.cause == .restart && $0.time == gap.time }
+        options.gapHistory?.add(gap, replacing: former)
         restart = gap
     }
 

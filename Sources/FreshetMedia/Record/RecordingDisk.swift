@@ -188,6 +188,8 @@ final class RecordingDisk {
             [catalog, syncs, unsynced, target = file.target, rewrites = file.rewrites, mark = file.mark] in
             guard let done = target.file.take() else { return }
             unsynced.remove(done)
+            // A crash may come before the sync, while the next file is being written.
+            mark.write(to: done.descriptorPath)
             target.sidecar?.write(beside: done)
             syncs.add { () throws(StageError) in
                 if !rewrites.isEmpty, target.isSyncedWhileOpen { try done.syncContent() }

@@ -33,9 +33,10 @@ struct StoredRecording {
         var offset: Int64 = 0
         for file in files {
             for gap in file.gaps where offset + gap.to > 0 || [.loss, .segment, .cut].contains(gap.cause) {
-                // A file is cut short when its recorder stops.
+                // A file is cut short when its recorder stops. Just after a cut, two files are open.
+                let reach = gap.cause == .cut && gap.from > 0 ? FrameRecording.longestLag / 1000 : 0
                 if gap.cause == .restart || gap.cause == .cut, let last = all.last, last.gap.cause == .cut,
-                    last.offset + last.gap.to >= offset + gap.from
+                    last.offset + last.gap.to + reach >= offset + gap.from
                 {
                     all.removeLast()
                 }

@@ -166,6 +166,10 @@ class Trial:
                 # A source that is opened again has been away for as long as that took.
                 excess = length - len(hole) / FRAME_RATE
                 assert excess > -TOLERANCE and (excess < TOLERANCE or self.source == "http"), (gaps, hole)
+        # A source that stands still for long ends the segment, and a kill after that cuts nothing.
+        if how == "kill" and os.getxattr(max(paths, key=os.path.getmtime), "user.freshet.record").split()[3] != b"-":
+            assert last >= plan.end - 2, "a file that lacks pictures is marked as complete"
+            is_clean = True
         # A crash and the time until the next run are one gap. A programme that is fetched again lacks nothing between.
         is_live = self.source != "hls"
         between = int(not is_clean) + int(is_live and not is_first and not self.has_crashed)
