@@ -164,6 +164,11 @@ public final class Recorder {
     /// The pipeline has run without it until now.
     package func skipEarlierGaps(of gaps: StreamGaps?) { self.gaps.skipReports(of: gaps) }
 
+    /// Keeps the files by other `limits` from now on.
+    package func setRetention(_ limits: RetentionLimits) throws(StageError) {
+        try openDisk().setRetention(limits)
+    }
+
     private func openDisk() throws(StageError) -> RecordingDisk {
         if let disk { return disk }
         let opened = try RecordingDisk(files, catalog, ledger: gaps.ledger) { [board] in board.post([$0]) }

@@ -10,7 +10,7 @@ final class RecordingCatalog {
     var onComplete: (RecordedFile) -> Void = { _ in }
     /// Gets each file of an earlier run that is listed only now.
     var onRecovered: (RecordedFile) -> Void = { _ in }
-    private let options: Recorder.Options
+    private var options: Recorder.Options
     private let earlier: EarlierFiles
     private let reservation: OutputReservation?
     private let report: (String) -> Void
@@ -74,6 +74,13 @@ final class RecordingCatalog {
         SegmentMark.migrateNote(of: options.indexPath, in: earlier.folder, like: mark)
         listed += listMarkedFiles(beside: hasRetention ? listed : [last].compactMap { $0 }, in: index)
         if hasRetention { beginRetention(listed: listed) }
+    }
+
+    /// Keeps the listed files by other `limits` from now on.
+    func setRetention(_ limits: RetentionLimits) {
+        guard exchange(&options.retention, with: limits) != limits else { return }
+        (retention, awaitedIndex) = (nil, nil)
+        if limits.isSet { beginRetention(listed: earlier.listed { _ in }) }
     }
 
     private func beginRetention(listed: [RecordedFile]) {

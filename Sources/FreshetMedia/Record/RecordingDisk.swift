@@ -118,6 +118,14 @@ final class RecordingDisk {
         writes.isDone(waiting: timeout) && syncs.isDone(waiting: timeout)
     }
 
+    /// Keeps the files by other `limits` from now on.
+    func setRetention(_ limits: RetentionLimits) {
+        writes.add { [files, catalog, syncs] in
+            files.mark?.limits = limits.label
+            syncs.add { catalog.setRetention(limits) }
+        }
+    }
+
     /// The next file, which follows `microseconds` of the one before unless an outage lies between. The user is told the
     /// `reason` for it.
     func makeFile(after microseconds: Int64?, sidecar: SidecarWriter? = nil, reason: String? = nil)

@@ -241,6 +241,38 @@ def a_channel_tells_its_gaps(live):
     assert status == 3 and len(gap_lines(said)) == 2 and "keyframes" not in said, said
 
 
+def a_new_limit_does_not_interrupt_the_recording(live):
+    def channels(limits):
+        record = {"output": "segments/%05d.mp4", "segment": "1s", "index": "index.csv"} | limits
+        return {"c": {"source": SOURCE, "record": record}}
+
+    def reload(limits):
+        path = live.folder / "service.json5"
+        path.write_text(json.dumps(json.loads(path.read_text()) | {"channels": channels(limits)}))
+        assert freshet(live, "reload", "service.json5")[0] == 0
+
+    def has(number):
+        return (live.folder / f"segments/{number:05}.mp4").exists()
+
+    def count():
+        return len((live.folder / "index.csv").read_text().splitlines()) - 1
+
+    show(live, "in.ts", 60)
+    service = live.serve({"channels": channels({"keep": "7d"})})
+    live.start(live.program, "send", "in.ts", "--to", SOURCE)
+    live.wait("three files", lambda: has(3))
+    reload({"keep": "8d"})
+    reload({"keep-size": "1kB"})
+    live.wait("retention", lambda: not has(1) and not has(2))
+    reload({})
+    kept = count() + 2
+    live.wait("further files", lambda: count() > kept + 2)
+    assert has(kept) and live.channel("c")["gaps"]["count"] == 0, log(live)
+    service.terminate()
+    assert service.wait(DEADLINE_SECONDS) == 0
+    assert freshet(live, "check", "index.csv")[0] == 0 and "restart" not in (live.folder / "index.csv").read_text()
+
+
 def an_unclear_limit_refuses_only_its_channel(live):
     old = live.folder / "segments/00001.ts"
     old.parent.mkdir()
@@ -256,4 +288,5 @@ def an_unclear_limit_refuses_only_its_channel(live):
 if __name__ == "__main__":
     sys.exit(main([a_programme_is_cut_by_the_clock, a_part_is_copied_from_an_offset, check_finds_the_gaps_of_any_file,
                    damaged_segments_are_gaps, a_time_names_one_moment, segments_of_audio_have_their_lengths,
-                   a_channel_tells_its_gaps, an_unclear_limit_refuses_only_its_channel]))
+                   a_channel_tells_its_gaps, a_new_limit_does_not_interrupt_the_recording,
+                   an_unclear_limit_refuses_only_its_channel]))

@@ -49,6 +49,7 @@ public struct RecordStage: Stage, ~Copyable {
         .declaring(.localOutput)
         .declaring(.destination, for: "output")
         .declaring(.retentionLimit, for: "keep", "keep-size", "rewind")
+        .declaring(.changeable, for: "keep", "keep-size")
         .with(
             [.records, .countsBytes],
             rules: StageRules(check: check))
@@ -135,6 +136,7 @@ public struct RecordStage: Stage, ~Copyable {
     public mutating func process(
         _ input: inout PacketBatch, into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        try takeChanges(from: &context)
         try recorder.take(&input, context: &context)
         // The worker has had no space for it: nothing else may come that would bring it back here.
         retry = input.isEmpty ? nil : context.now + .milliseconds(5)
@@ -144,8 +146,14 @@ public struct RecordStage: Stage, ~Copyable {
     public mutating func advance(
         into output: inout PacketBatch, context: inout StageContext
     ) throws(StageError) {
+        try takeChanges(from: &context)
         try recorder.flushIfDue(now: context.now)
         recorder.report(context: &context)
+    }
+
+    private func takeChanges(from context: inout StageContext) throws(StageError) {
+        guard let changed = context.takeChangedArguments() else { return }
+        try recorder.setRetention(RecordStage.options(changed).retention)
     }
 
     /// Completes the segment. A later packet begins the next one.
