@@ -147,7 +147,9 @@ public struct Coordinator: ~Copyable {
 
     private mutating func note(_ state: StreamStateMessage) {
         if state.epoch != 0, tree.run.isOver(before: state.epoch) { failover.departures.dissolve(&tree) }
-        if tree.run.note(state, now: tree.now) { Signalling.broadcastState(in: &tree) }
+        if tree.run.note(state, now: tree.now) || state.absence != nil {
+            Signalling.broadcastState(absence: state.absence, in: &tree)
+        }
     }
 
     private mutating func note(_ report: ReportMessage, from member: Int) {

@@ -55,16 +55,19 @@ enum Signalling {
         send(.welcome(message), to: member, in: &tree)
     }
 
-    static func sendState(to member: Int, starved: [StarvedMembers]? = nil, in tree: inout TreeModel) {
+    static func sendState(
+        to member: Int, starved: [StarvedMembers]? = nil, absence: InputAbsence? = nil,
+        in tree: inout TreeModel
+    ) {
         var message = state(for: member, in: tree)
-        message.starved = starved
+        (message.starved, message.absence) = (starved, absence)
         send(.streamState(message), to: member, in: &tree)
     }
 
     /// The source gets it too: it needs the key period to accept new admission tokens.
-    static func broadcastState(in tree: inout TreeModel) {
+    static func broadcastState(absence: InputAbsence? = nil, in tree: inout TreeModel) {
         for member in tree.members.indices where !tree.members[member].isRemoved {
-            sendState(to: member, in: &tree)
+            sendState(to: member, absence: absence, in: &tree)
         }
     }
 

@@ -147,6 +147,9 @@ package final class FailoverSwitch {
     /// The primary has ended; true when all of it has been given. Else call again.
     package func finish(into batch: inout PacketBatch, context: inout StageContext) -> Bool {
         closeFeed()
+        if let start = backupStart.take() {
+            context.gaps?.report(.outage, before: .distantFuture, length: context.now - start)
+        }
         // A probe that is cut short would give a format without video, which ends the viewers of the next run.
         if context.isRestarting, primary.format == nil { return true }
         let isDemuxed = (try? demuxer?.worker.finish(waiting: 0)) ?? true

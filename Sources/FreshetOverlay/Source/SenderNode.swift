@@ -22,6 +22,7 @@ package struct SenderNode: ~Copyable {
     /// When the first packet that was left in the input is due.
     private var departure: Instant?
     private var reports: SenderReports
+    private var monitor = InputMonitor()
     private let fec: FECSender?
     /// `nil` if nothing is retransmitted.
     private var repair: SenderRepair?
@@ -78,6 +79,9 @@ package struct SenderNode: ~Copyable {
     package mutating func send(
         _ input: inout PacketBatch, by output: some SenderOutput, context: inout StageContext
     ) throws(StageError) {
+        if !input.isEmpty, monitor.update(isNew: reports.isOfNextStream(input[0].info), context: context) {
+            sendReport(by: output, context: &context)
+        }
         if opening.isOver {
             try transmit(&input, by: output, context: &context)
         } else {
@@ -107,6 +111,7 @@ package struct SenderNode: ~Copyable {
             byteCount &+= packet.byteCount &- Int(packet.info.headerByteCount)
             repair?.note(packet, now: context.now)
         }
+        if count > 0 { monitor.noteSent(context: context) }
         context.counters.add(.packetsOut, count)
         context.counters.add(.bytesOut, byteCount)
         departure = nil
@@ -241,9 +246,10 @@ package struct SenderNode: ~Copyable {
         if isEnding && reports.hasByesLeft {
             repair?.withLastPacket { SenderNode.sendCopy($0, to: destinations, by: output) }
         }
-        let wallTime = output.wallTime(at: now)
+        _ = monitor.update(context: context)
+        let (wallTime, absence) = (output.wallTime(at: now), monitor.absence)
         let count = buffer.write {
-            reports.write(into: &$0, now: now, wallTime: wallTime, isEnding: isEnding)
+            reports.write(into: &$0, now: now, wallTime: wallTime, isEnding: isEnding, absence: absence)
         }
         for (index, destination) in destinations.enumerated() {
             var discard = destination.passesRouters && opening.isHolding ? destination.address : nil

@@ -62,8 +62,8 @@ package struct SenderReports {
     @inline(__always)
     package mutating func note(_ packet: borrowing Packet, now: Instant) {
         let info = packet.info
+        if isOfNextStream(info) { restart() }
         if info.flags.contains(.hasSequence) {
-            if hasSource, stream != StreamIdentity(info) { restart() }
             stream = StreamIdentity(info)
             lastTimestamp = info.rtpTimestamp
             highestSequence =
@@ -77,6 +77,12 @@ package struct SenderReports {
         packetCount &+= 1
         octetCount &+= UInt64(packet.byteCount &- Int(info.headerByteCount))
         if deadline == nil { deadline = now }
+    }
+
+    /// True when the packet with `info` is of another stream than the last one.
+    @inline(__always)
+    func isOfNextStream(_ info: PacketInfo) -> Bool {
+        info.flags.contains(.hasSequence) && hasSource && stream != StreamIdentity(info)
     }
 
     /// A stream will begin with the packet `first`, once its receivers have answered: a report is due every `interval`
@@ -140,7 +146,8 @@ package struct SenderReports {
     /// Writes the report that is due into `bytes` and sets the next deadline; gives its length. `wallTime` is
     /// the wall clock at `now`.
     package mutating func write(
-        into bytes: inout MutableRawSpan, now: Instant, wallTime: NTPTime, isEnding: Bool
+        into bytes: inout MutableRawSpan, now: Instant, wallTime: NTPTime, isEnding: Bool,
+        absence: InputAbsence? = nil
     ) -> Int {
         if isEnding { byesLeft = max(0, byesLeft - 1) }
         openingsLeft = max(0, openingsLeft - 1)
@@ -149,6 +156,7 @@ package struct SenderReports {
         let ticks = greetingInterval != nil ? 0 : UInt32(truncatingIfNeeded: elapsed / 1_000 * 9 / 100)
         var flags: Heartbeat.Flags = isEnding ? .isEnding : []
         if retransmits { flags.formUnion([.retransmits, .confirmsNacks]) }
+        if let absence { flags.insert(absence.flag) }
         if exchange(&hasSentFEC, with: false) { flags.insert(.hasFEC) }
         var heartbeat = Heartbeat(
             ssrc: stream.ssrc, flags: flags, highestSequence: highestSequence, packetCount: packetCount)

@@ -367,6 +367,12 @@ package struct DirectPaths: ~Copyable {
         {
             paths[path].sourceControl = sender
         }
+        // Another path may still have the stream, and a tree says this by its coordinator.
+        if paths.count == 1, configuration.tree == nil, let heartbeat = SourceStatus(bytes)?.heartbeat,
+            let absence = InputAbsence(heartbeat)
+        {
+            intake.note(absence, of: heartbeat.ssrc, context: context)
+        }
         // What was said before the epoch began shows only where NACKs go.
         guard arrival >= intake.epochStart - DirectPaths.stampTolerance else { return }
         let isRepaired = unicast?.isActive == true || paths[path].isRepairing
@@ -377,7 +383,9 @@ package struct DirectPaths: ~Copyable {
             now: context.now)
         if isBye, paths[path].byeAt == nil { paths[path].byeAt = context.now }
         if let sent = ending.announcedSequence {
-            if configuration.tree == nil { context.gaps?.awaitsEnd = ending.deadline == nil }
+            if configuration.tree == nil {
+                context.gaps?.awaitsEnd = ending.deadline == nil && !intake.isPaused
+            }
             fec?.noteSent(sent)
             if sent != former, ending.announcedCount > 0, configuration.tree == nil {
                 intake.noteHeartbeat(

@@ -40,6 +40,10 @@ struct Intake: ~Copyable {
     private var lastNew = Instant.zero
     /// A number far ahead that waits for confirmation.
     private var suspect: Int64?
+    /// The source before this one, and when its last packet came.
+    private var former: (ssrc: UInt32, lastArrival: Instant)?
+    /// What a source has last said of its own input, and when its last packet before that came.
+    private var absence: (kind: InputAbsence, since: Instant)?
 
     init(now: Instant, firstEpoch: UInt32 = 0) {
         lastArrival = now
@@ -65,7 +69,7 @@ struct Intake: ~Copyable {
     mutating func begin(
         _ ssrc: UInt32, near known: Int64?, at arrival: Instant, name: String, context: inout StageContext
     ) {
-        if hasSource { epoch &+= 1 }
+        if hasSource { (epoch, former) = (epoch &+ 1, (self.ssrc, lastArrival)) }
         hasSource = true
         self.ssrc = ssrc
         epochStart = arrival
@@ -81,6 +85,19 @@ struct Intake: ~Copyable {
         if isSwitch { return isSwitch = false }
         context.counters.add(.sourceChanges)
         context.report(.sourceChanged(description: name))
+    }
+
+    /// True while the source waits for its own next stream.
+    var isPaused: Bool { absence?.kind == .ended && absence?.since == lastArrival }
+
+    /// The source `ssrc` says why it sends nothing, and the recorders are told. The next stream may have overtaken that.
+    mutating func note(_ kind: InputAbsence, of ssrc: UInt32, context: borrowing StageContext) {
+        let isCurrent = hasSource && (ssrc == self.ssrc || !isRTP)
+        guard let since = isCurrent ? lastArrival : former?.ssrc == ssrc ? former?.lastArrival : nil,
+            exchange(&absence, with: (kind, since))?.since != since
+        else { return }
+        context.gaps?.report(kind == .ended ? .pause : .outage, before: since + Nanoseconds(1))
+        if isPaused { context.gaps?.awaitsEnd = false }
     }
 
     /// Numbers the next packets as the source does, which has sent `known` lately.

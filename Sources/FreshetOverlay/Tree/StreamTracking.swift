@@ -95,11 +95,12 @@ enum StreamTracking {
         if let sequence = state.end.takeAnnounced(now: state.now) { end(at: sequence, in: &state) }
     }
 
-    private static func reportState(in state: inout TreeNodeState) {
-        let message = StreamStateMessage(
+    static func reportState(absence: InputAbsence? = nil, in state: inout TreeNodeState) {
+        var message = StreamStateMessage(
             epoch: state.position.epoch, hasEnded: state.end.hasEnded,
             highestSequence: state.end.finalSequence ?? state.advertisedSequence,
             keyPeriod: state.membership.keyPeriod)
+        message.absence = absence
         state.outbox.report(.streamState(message))
     }
 }

@@ -221,6 +221,9 @@ public struct TreeNode: ~Copyable {
         begin(at: sequence)
     }
 
+    /// The source says why it sends nothing.
+    mutating func report(_ absence: InputAbsence) { StreamTracking.reportState(absence: absence, in: &state) }
+
     /// The stream ends with packet `sequence`.
     public mutating func end(at sequence: Int64) { StreamTracking.end(at: sequence, in: &state) }
 

@@ -37,7 +37,12 @@ public struct Heartbeat: Equatable, Sendable {
         package static let confirmsNacks = Flags(rawValue: 1 << 2)
         /// The source has sent FEC since its last heartbeat.
         package static let hasFEC = Flags(rawValue: 1 << 3)
-        static let known: Flags = [.isEnding, .retransmits, .confirmsNacks, .hasFEC]
+        /// See ``InputAbsence``.
+        static let hasInputEnded = Flags(rawValue: 1 << 4)
+        static let isInputAway = Flags(rawValue: 1 << 5)
+        static let known: Flags = [
+            .isEnding, .retransmits, .confirmsNacks, .hasFEC, .hasInputEnded, .isInputAway,
+        ]
     }
 
     /// The source, retransmission bit clear.

@@ -179,6 +179,8 @@ public struct StreamStateMessage: Equatable, Sendable {
     package var renditions: [RenditionOffer] = []
     /// For the source: the members that get nothing, if that has changed.
     package var starved: [StarvedMembers]?
+    /// Why the source has just stopped sending.
+    package var absence: InputAbsence?
 
     /// A state of these values.
     public init(epoch: UInt32, hasEnded: Bool, highestSequence: Int64, keyPeriod: UInt32) {
@@ -197,6 +199,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         origin = try StreamOrigin(fields)
         renditions = try RenditionOffer.list(fields)
         starved = try StarvedMembers.list(fields)
+        absence = InputAbsence(rawValue: try fields.string("input", byteCountLimit: 64, default: ""))
     }
 
     func write(into writer: inout JSONWriter) {
@@ -208,6 +211,7 @@ public struct StreamStateMessage: Equatable, Sendable {
         origin?.write(into: &writer)
         RenditionOffer.write(renditions, into: &writer)
         StarvedMembers.write(starved, into: &writer)
+        if let absence { writer.member("input", absence.rawValue) }
     }
 }
 

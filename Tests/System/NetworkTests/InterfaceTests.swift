@@ -122,7 +122,8 @@ struct InterfaceTests {
             #expect(sent.errors.contains("sends from \(change.source) now"), "\(sent)")
             // What is sent while the host has no address is lost.
             let ended = try await recorder.end(within: 10)
-            #expect(ended.status == (ended.errors.contains("is whole") ? 0 : 3), "\(ended)")
+            let hasLost = ended.errors.contains(/in all, \d+ packets? lost/)
+            #expect(ended.status == (hasLost ? 3 : 0), "\(ended)")
             host.signal(SIGKILL)
         }
     }

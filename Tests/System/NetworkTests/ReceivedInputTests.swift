@@ -100,10 +100,7 @@ import Testing
         try await waitForViewer(try Freshet.start("top", url, "--once", "--json"))
         for _ in 1...2 { try await succeed(try Freshet.start("send", clip, "--to", input.url())) }
         relay.signal(SIGINT)
-        try await succeed(relay)
-        // The relay does not tell its viewers how the first stream has ended.
-        let ended = try await viewer.end(within: 60)
-        #expect(ended.status == 3 && ended.errors.contains("incomplete: 1 gap"), "\(ended)")
+        try await succeed(relay, viewer)
         let sent = scratch.bytes("in.ts")
         timing { #expect(scratch.bytes("out.ts") == sent + sent, "\(viewer.errors)") }
     }

@@ -178,6 +178,42 @@ def an_end_in_order_is_told_from_a_break(live):
     by_srt(9002, [], signal.SIGKILL, "is incomplete")
 
 
+def a_relay_tells_a_pause_from_an_outage(live):
+    """Each relay has a recorder. The source ends in order and starts again, and later it is killed and starts again."""
+    show(live, "short.ts", 3)
+    show(live, "long.ts", 30)
+    group = "rtp://239.1.1.1:5004"
+    live.run("ip", "link", "set", "lo", "multicast", "on")
+    live.run("ip", "route", "add", "224.0.0.0/4", "dev", "lo")
+    relays = [["relay", "--stay"], ["relay", "--stay", "--transcode", "all"], ["send", "--reconnect"]]
+    ports = [6000 + 10 * number for number in range(len(relays))]
+    files = [live.folder / f"{port}.ts" for port in ports]
+    recorders = [live.start(live.program, "record", f"rtp://127.0.0.1:{port}", f"{port}.ts") for port in ports]
+    for (command, *options), port in zip(relays, ports, strict=True):
+        live.start(live.program, command, group, "--to", f"rtp://127.0.0.1:{port}", *options)
+    sockets = pathlib.Path("/proc/net/udp")
+    live.wait("the relays", lambda: sockets.read_text().count(":138C ") >= len(relays))
+    live.wait("the recorders", lambda: all(f":{port:04X} " in sockets.read_text() for port in ports))
+
+    def send_some():
+        time.sleep(3)
+        counts = [len(each) for each in checksums(*files)]
+        sender = live.start(live.program, "send", "long.ts", "--to", group)
+        live.wait("the stream", lambda: all(len(now) > count + 4 * FRAME_RATE
+                                            for now, count in zip(checksums(*files), counts, strict=True)))
+        return sender
+
+    assert freshet(live, "send", "short.ts", "--to", group)[0] == 0
+    send_some().kill()
+    send_some()
+    for recorder, file in zip(recorders, files, strict=True):
+        recorder.send_signal(signal.SIGINT)
+        assert recorder.wait(DEADLINE_SECONDS) == 0
+        said = freshet(live, "check", file.name)[1]
+        assert re.findall("^(pause|gap) at .* for [2-9]", said, re.MULTILINE) == ["pause", "gap"], said
+        assert "incomplete: 1 gap" in said, said
+
+
 class Camera:
     """Sends `stream` to each client, and then nothing. If it `dies`, the kernel forgets the first connection."""
 
@@ -267,5 +303,5 @@ def a_still_screen_keeps_its_length(live):
 
 if __name__ == "__main__":
     sys.exit(main([a_segment_is_tried_again_and_then_is_a_gap, a_manifest_is_whole_only_with_all_of_it,
-                   an_end_in_order_is_told_from_a_break, a_dead_connection_is_opened_again,
-                   a_still_screen_keeps_its_length]))
+                   an_end_in_order_is_told_from_a_break, a_relay_tells_a_pause_from_an_outage,
+                   a_dead_connection_is_opened_again, a_still_screen_keeps_its_length]))
