@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import Glibc
 
 /// An input that libavformat has opened and probed; gives its packets as they are.
 final class InputContainer {
@@ -99,11 +100,17 @@ final class InputContainer {
         }
         (self.context, self.faults) = (context, faults)
         formatName = String(cString: context.pointee.iformat.pointee.name)
+        isSegmented = formatName == "hls" || formatName == "dash"
+        isMP4 = formatName.hasPrefix("mov,")
         usedOptions = settings.taken(of: options.settings)
         timeout.watched = context
         timeout.noteConnection(to: options.url)
         if formatName == "flv" { cffmpeg_release_zero_pages(context) }
         if bridge != nil, options.url.contains("://"), formatName == "mpjpeg" { useArrivalTimes() }
+        // It would be taken for a live one, and begin near its end.
+        if formatName == "hls", nested.hasCutPlaylist || nested.isCutShort(context.pointee.pb) {
+            throw .failure("cannot open \(options.name): a playlist is cut short")
+        }
         if options.isProbed { try probe() }
         // Probing also reads the renditions that are left out, and a live stream may be joined at any segment.
         let kinds = (0..<Int(context.pointee.nb_streams)).map {
@@ -112,7 +119,7 @@ final class InputContainer {
         let hasOneRendition = kinds.count { $0 == AVMEDIA_TYPE_VIDEO } <= 1
         self.faults.takePlaylistFault(isGap: !kinds.contains(AVMEDIA_TYPE_AUDIO), for: options.gaps)
         self.faults.take(areGaps: hasOneRendition && context.pointee.duration > 0, for: options.gaps)
-        self.faults.mayJump = formatName == "hls"
+        self.faults.isDASH = formatName == "dash"
         if isSegmented, context.pointee.duration > 0 { self.faults.statedLength = context.pointee.duration }
     }
 
@@ -129,9 +136,9 @@ final class InputContainer {
     /// At the end: how many microseconds of HLS or DASH have not come, although no segment was left out.
     var shortfall: Int64? { MediaInterrupt.isRequested ? nil : faults.shortfall }
     /// True for HLS and DASH.
-    var isSegmented: Bool { formatName == "hls" || formatName == "dash" }
+    let isSegmented: Bool
     /// True for MP4 and QuickTime.
-    var isMP4: Bool { formatName.hasPrefix("mov,") }
+    let isMP4: Bool
     /// True for Matroska and WebM.
     var isMatroska: Bool { formatName.hasPrefix("matroska") }
     /// True when the container's clock may jump (transport streams).
@@ -219,8 +226,9 @@ final class InputContainer {
     func read() throws(StageError) -> Sample? {
         let sample = try Sample(ffmpeg)
         let packet = sample.packet
+        var isRepeating = false
         while true {
-            timeout.restart()
+            if !isRepeating { timeout.restart() }
             let code = faults.watch(context) { ffmpeg.calls.av_read_frame(context, packet) }
             if let refusal = nested.refusal { throw refusal }
             faults.take(areGaps: true, for: options.gaps)
@@ -236,6 +244,11 @@ final class InputContainer {
             if code == Int32(CFFMPEG_AGAIN), !MediaInterrupt.isRequested, !timeout.hasExpired { continue }
             if code < 0 {
                 try checkEnd(code)
+                if !MediaInterrupt.isRequested, let offset = faults.nextResumption() {
+                    _ = ffmpeg.calls.av_seek_frame(
+                        context, -1, startMicroseconds + offset, AVSEEK_FLAG_BACKWARD)
+                    continue
+                }
                 return nil
             }
             if ffmpeg.calls.av_packet_get_side_data(packet, AV_PKT_DATA_ENCRYPTION_INFO, nil) != nil {
@@ -244,32 +257,51 @@ final class InputContainer {
             // In a transport stream the mark means a lost packet, and the frame is given as it came.
             if packet.pointee.flags & AV_PKT_FLAG_CORRUPT != 0, !mayJump {
                 isCutShort = true
+            } else if isMP4 || isSegmented, isBlank(sample) {
+                // A segment that ends so has been reported.
+                if isMP4 { isCutShort = true }
             } else if packet.pointee.size > 0 {
-                if isSegmented { followSegments(packet.pointee) }
-                return sample
+                let step = isSegmented ? followSegments(packet.pointee) : .usual
+                // The demuxer does not follow another initialization section, so a splice of MP4 may lose frames.
+                if step == .spliced, nested.hasTransportStreams { sample.followsPause = true }
+                if step != .repeated { return sample }
+                isRepeating = true
+                // The demuxer of live DASH fetches its newest segment again and again, until there is another.
+                if faults.statedLength == nil { usleep(1000) }
             }
             ffmpeg.calls.av_packet_unref(packet)
         }
     }
 
-    private func followSegments(_ packet: AVPacket) {
+    /// True for a frame of zeros, as a power cut or an unfinished download leaves, in a codec that has none.
+    private func isBlank(_ sample: Sample) -> Bool {
+        guard sample.bytes.count >= 4, sample.bytes.allSatisfy({ $0 == 0 }) else { return false }
+        let codec = context.pointee.streams[sample.track]?.pointee.codecpar.pointee.codec_id
+        return [AV_CODEC_ID_H264, AV_CODEC_ID_HEVC, AV_CODEC_ID_AV1, AV_CODEC_ID_AAC].contains(codec)
+    }
+
+    private func followSegments(_ packet: AVPacket) -> SegmentFaults.Step {
         guard let stream = context.pointee.streams[Int(packet.stream_index)]?.pointee,
             ffmpeg.isClockTime(packet.dts, in: stream.time_base)
-        else { return }
+        else { return .usual }
+        var step = SegmentFaults.Step.usual
         let time = ffmpeg.calls.av_rescale_q(packet.dts, stream.time_base, .microseconds)
         let kind = stream.codecpar.pointee.codec_type
         let isPlayed = kind == AVMEDIA_TYPE_VIDEO || kind == AVMEDIA_TYPE_AUDIO
         // Probing has also read frames of the streams that are left out.
         if isPlayed, stream.discard != AVDISCARD_ALL, stream.attached_pic.size == 0 {
             let skipped = options.startMicroseconds > 0 ? time - startMicroseconds : 0
-            faults.note(
+            step = faults.note(
                 time: time, of: packet.stream_index, isAudio: kind == AVMEDIA_TYPE_AUDIO, skipped: skipped,
                 for: options.gaps)
-            if formatName == "dash" || nested.hasSeveralPlaylists { faults.hasSeparateTracks = true }
+            if faults.isDASH || nested.hasSeveralPlaylists { faults.hasSeparateTracks = true }
         }
-        if options.timeout.count > 0, counted?.stream ?? packet.stream_index == packet.stream_index {
+        if step != .repeated, options.timeout.count > 0,
+            counted?.stream ?? packet.stream_index == packet.stream_index
+        {
             allowForSegments(until: time, of: packet.stream_index)
         }
+        return step
     }
 
     /// A live HLS or DASH server has nothing new until the segments that it has given have played: up to a minute of

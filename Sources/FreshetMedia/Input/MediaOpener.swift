@@ -250,13 +250,12 @@ struct MediaOpener {
 
     /// Opens DASH. A manifest's own address matters to what it names, so FFmpeg fetches it again.
     private func openManifest(_ bytes: MediaBytes) throws(StageError) -> OpenedInput {
-        let periodCount = try bytes.readAll(upTo: Playlist.byteLimit)?.ranges(of: "<Period".utf8).count ?? 1
-        var opened = try frames(bytes: nil, isLocal: false)
-        if periodCount > 1 {
-            opened.notices.append("\(name) has \(periodCount) periods, and FFmpeg reads only one of them")
-            options.gaps?.report(.cut, before: .distantFuture, length: .zero)
+        let manifest = try bytes.readAll(upTo: Playlist.byteLimit) ?? []
+        // FFmpeg would play only the longest.
+        if manifest.ranges(of: "<Period".utf8).count > 1, !manifest.contains("\"dynamic\"".utf8) {
+            throw .failure("\(name) has several periods, and FFmpeg can read only DASH with one")
         }
-        return opened
+        return try frames(bytes: nil, isLocal: false)
     }
 
     /// Opens a playlist or a session description.

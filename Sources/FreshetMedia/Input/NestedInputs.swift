@@ -25,6 +25,8 @@ final class NestedInputs {
 
     /// Why the last request has failed for good.
     private(set) var lastFailure: String?
+    /// True once a playlist has broken off.
+    private(set) var hasCutPlaylist = false
     /// Why a file was refused. The HLS demuxer would skip it and go on.
     private(set) var refusal: StageError?
     private let ffmpeg: FFmpeg
@@ -37,6 +39,7 @@ final class NestedInputs {
     private var cookies: NamedValues = []
     /// A copy of the context as it was made, for its own callbacks.
     private let original: AVFormatContext
+    private var hasRestarted = false
     private var segments: [IO: InputBridge] = [:]
     /// By playlist, which is known by where it keeps its open segment.
     private var tables: [UnsafeMutablePointer<IO?>: StablePIDs.Tables] = [:]
@@ -64,6 +67,15 @@ final class NestedInputs {
 
     /// True when several playlists are being read, as for audio that has its own.
     var hasSeveralPlaylists: Bool { segments.count > 1 }
+
+    /// True once a segment was MPEG-TS.
+    var hasTransportStreams: Bool { !tables.isEmpty }
+
+    /// True when the response in `io` has ended before its stated length.
+    func isCutShort(_ io: UnsafeMutablePointer<AVIOContext>?) -> Bool {
+        guard let io, io.pointee.error < 0 else { return false }
+        return ffmpeg.calls.avio_size(io) > io.pointee.pos
+    }
 
     private static func of(_ context: Context?) -> NestedInputs {
         guard let opaque = context?.pointee.opaque else {
@@ -99,6 +111,12 @@ final class NestedInputs {
                 }
                 return original.io_open(context, result, url, flags, options ?? own)
             }
+        }
+        // The demuxer would wait until the numbers are as high as before.
+        if cffmpeg_take_segment_faults(CFFMPEG_PLAYLIST_RESTARTED) != 0 { hasRestarted = true }
+        if hasRestarted {
+            lastFailure = "its playlist has started again"
+            return Int32(CFFMPEG_IO_ERROR)
         }
         let location = String(cString: url)
         let isRemote = Self.isRemote(location)
@@ -204,6 +222,7 @@ final class NestedInputs {
 
     private func close(_ context: Context?, _ io: IO?) -> Int32 {
         if let io, segments.removeValue(forKey: io) != nil { return 0 }
+        if isCutShort(io) { hasCutPlaylist = true }
         return original.io_close2(context, io)
     }
 }

@@ -1,5 +1,6 @@
 import CFFmpeg
 import FreshetCore
+import FreshetWire
 
 /// A segment of HLS from a server. When its connection breaks, it is requested again and goes on where it was.
 final class SegmentBytes: MediaBytes {
@@ -8,8 +9,10 @@ final class SegmentBytes: MediaBytes {
 
     private var bytes: ProtocolBytes?
     private let reopen: Reopen
-    /// A demuxer finds its way again in MPEG-TS whose end is missing, but not in MP4.
+    /// A demuxer finds its way again in MPEG-TS whose end is missing. In MP4, the box that is cut must be filled up.
     private let isTransportStream: Bool
+    private var boxes = BoxBoundaries()
+    private var paddingCount = 0
     /// After so many nanoseconds of silence, FFmpeg gives up a response.
     private let timeout: Int64
     private var hasStalled = false
@@ -36,19 +39,60 @@ final class SegmentBytes: MediaBytes {
             readCount += count ?? 0
             if let count, count > 0 {
                 if repeated > 0 { continue }
+                if !isTransportStream { boxes.take(UnsafeRawBufferPointer(rebasing: buffer[..<count])) }
                 givenCount += count
                 return count
             }
             // Behind FFmpeg's decryption, a broken response looks like a complete one.
-            let isBroken = cffmpeg_take_segment_faults(CFFMPEG_SEGMENT_BROKEN) != 0 || hasStalled
+            let isBroken =
+                cffmpeg_take_segment_faults(CFFMPEG_SEGMENT_BROKEN) != 0 || hasStalled
+                || boxes.isCutShort && !MediaInterrupt.isRequested
             if count == 0, !isBroken, repeated == 0 || MediaInterrupt.isRequested { return 0 }
             bytes = nil
             (bytes, readCount, hasStalled) = (reopen(), 0, false)
             if bytes == nil {
+                paddingCount = boxes.missingMediaByteCount
                 cffmpeg_add_segment_faults(
-                    isTransportStream ? CFFMPEG_SEGMENT_MISSED : CFFMPEG_SEGMENTS_STOPPED)
+                    isTransportStream || paddingCount > 0 ? CFFMPEG_SEGMENT_MISSED : CFFMPEG_SEGMENTS_STOPPED)
             }
         }
-        return 0
+        let count = min(paddingCount, buffer.count)
+        UnsafeMutableRawBufferPointer(rebasing: buffer[..<count]).initializeMemory(
+            as: UInt8.self, repeating: 0)
+        paddingCount -= count
+        return count
+    }
+}
+
+/// Follows the sizes of a segment's top-level boxes (ISO/IEC 14496-12 §4.2). libavformat reads all segments as one stream,
+/// so it does not see where one ends early, and takes the next ones for its rest.
+private struct BoxBoundaries {
+    private static let fragment = Array("moof".utf8)
+    private static let mediaData = Array("mdat".utf8)
+    private static let sizes = 8...(256 << 20)
+
+    private var header: [UInt8] = []
+    private var type: [UInt8] = []
+    /// What is left of the present box; `nil` once the bytes have shown to be no boxes.
+    private var left: Int? = 0
+    private var hasFragment = false
+
+    /// True within a fragment of MP4.
+    var isCutShort: Bool { hasFragment && left != nil && (left != 0 || type == Self.fragment) }
+    /// How much of that fragment's media data is still to come.
+    var missingMediaByteCount: Int { hasFragment && type == Self.mediaData ? left ?? 0 : 0 }
+
+    mutating func take(_ bytes: UnsafeRawBufferPointer) {
+        var rest = bytes[...]
+        while let left, !rest.isEmpty {
+            self.left = max(0, left - rest.count)
+            rest = rest.dropFirst(left)
+            guard let byte = rest.popFirst() else { return }
+            header.append(byte)
+            guard header.count == 8 else { continue }
+            let size = Int(header.span.bytes.uint32(at: 0))
+            (self.left, type, header) = (Self.sizes.contains(size) ? size - 8 : nil, Array(header[4...]), [])
+            if type == Self.fragment { hasFragment = true }
+        }
     }
 }

@@ -5,10 +5,21 @@ import FreshetWire
 /// What libavformat's HLS and DASH demuxers could not fetch or read. They go on, or end, as if nothing had happened.
 /// Times are in microseconds.
 struct SegmentFaults {
+    /// How a frame follows the last one of its track.
+    enum Step {
+        case usual
+        /// It has been given before.
+        case repeated
+        /// The clock skips, and the playlist explains that.
+        case spliced
+    }
+
     /// The frames that were read before a playlist failed are given, while other playlists go on for so many.
     private static let lastFrameCount = 100
     /// A track that is so far behind another has stopped.
     private static let longestLag: Int64 = 10_000_000
+    /// A longer step back is a new start of the clock.
+    private static let longestRepetition: Int64 = 120_000_000
 
     /// True when segments were left out, until the user is told.
     var hasNews = false
@@ -16,11 +27,17 @@ struct SegmentFaults {
     var statedLength: Int64?
     /// True when each track has segments of its own, and so may end alone.
     var hasSeparateTracks = false
-    /// True for HLS, whose clock may start again at any segment.
-    var mayJump = false
+    /// False for HLS, whose clock may start again at any segment.
+    var isDASH = false
     /// The faults that were met since they were last taken.
     private var faults: Int32 = 0
+    /// What HLS has shown of its playlists.
+    private var isSpliced = false
+    private var isRenumbered = false
+    /// A segment is missing that no step of the clock has shown.
     private var hasHadGap = false
+    /// How far beyond the last frame the demuxer was last made to go on; 0 once it has.
+    private var skip: Int64 = 0
     private var hasLaggingTrack = false
     /// How many more frames are read, once a playlist cannot go on.
     private var framesLeft: Int?
@@ -38,18 +55,37 @@ struct SegmentFaults {
     }
 
     /// A frame of video or audio at `time` was read. The input has played for `skipped` before its first one.
-    mutating func note(time: Int64, of stream: Int32, isAudio: Bool, skipped: Int64, for gaps: StreamGaps?) {
+    mutating func note(time: Int64, of stream: Int32, isAudio: Bool, skipped: Int64, for gaps: StreamGaps?)
+        -> Step
+    {
         // A track may begin late.
         let last = progress[stream] ?? (time, progress.values.map(\.played).max() ?? skipped)
         let step = time - last.time
-        let isJump = !(-1_000_000...StillPause.longestTicks * 100 / 9).contains(step)
+        if isDASH, progress[stream] != nil, (-Self.longestRepetition...0).contains(step) { return .repeated }
+        let isJump = PlayedTime.isJump(step / 100 * 9, mayHavePaused: true)
+        let skips = step >= ClockSteps.shortestSkip
         progress[stream] = (time, last.played + (isJump ? 0 : step))
-        // The demuxer of live DASH may pass over a track's segments, repeat them, or give up the track, without a word.
-        guard hasSeparateTracks, statedLength == nil else { return }
-        if isAudio, !isJump, step > 1_000_000 { gaps?.report(.segment, before: .zero) }
-        let lags = progress.values.contains { last.played - $0.played > Self.longestLag }
-        let beginsToLag = !exchange(&hasLaggingTrack, with: lags) && lags
-        if beginsToLag || isJump && !mayJump { gaps?.report(.loss, before: .zero, length: .zero) }
+        if exchange(&skip, with: 0) > 0 || skips && exchange(&isRenumbered, with: false) {
+            gaps?.report(.segment, before: .zero)
+            hasNews = true
+        }
+        if isDASH, skips { hasHadGap = false }
+        if hasSeparateTracks, statedLength == nil {
+            // The demuxer of live DASH may pass over a track's segments, or give up the track, without a word.
+            if isAudio, !isJump, !isSpliced, step > 1_000_000 { gaps?.report(.segment, before: .zero) }
+            let lags = progress.values.contains { last.played - $0.played > Self.longestLag }
+            let beginsToLag = !exchange(&hasLaggingTrack, with: lags) && lags
+            if beginsToLag || isJump && isDASH { gaps?.report(.loss, before: .zero, length: .zero) }
+        }
+        return isSpliced && skips && step <= MonotonicTimeline.jumpLimit ? .spliced : .usual
+    }
+
+    /// At the end of DASH: how far into it to go on, if that has come early. The demuxer ends at a segment that it cannot
+    /// read. Each try goes twice as far, and so passes over no whole segment.
+    mutating func nextResumption() -> Int64? {
+        guard isDASH, let statedLength, let shortfall else { return nil }
+        skip = max(1_000_000, 2 * skip)
+        return skip < shortfall ? statedLength - shortfall + skip : nil
     }
 
     /// Takes the fault that a playlist was not read at the start. Another one may have the same tracks.
@@ -63,7 +99,10 @@ struct SegmentFaults {
 
     /// Takes the faults since the last call. If they `areGaps`, `gaps` is told.
     mutating func take(areGaps: Bool, for gaps: StreamGaps?) {
-        let faults = exchange(&faults, with: 0)
+        if faults == 0 { return }
+        if faults & CFFMPEG_PLAYLIST_SPLICED != 0 { isSpliced = true }
+        if faults & CFFMPEG_PLAYLIST_RENUMBERED != 0 { isRenumbered = true }
+        let faults = exchange(&faults, with: 0) & ~(CFFMPEG_PLAYLIST_SPLICED | CFFMPEG_PLAYLIST_RENUMBERED)
         guard faults != 0, areGaps, !MediaInterrupt.isRequested else { return }
         if faults & CFFMPEG_SEGMENTS_STOPPED != 0 {
             framesLeft = framesLeft ?? Self.lastFrameCount
@@ -83,8 +122,8 @@ struct SegmentFaults {
         return framesLeft.map { isAtEnd || $0 < 0 } ?? false
     }
 
-    /// At the input's end: how much of its stated length has not come, unless missing segments explain that. A demuxer
-    /// ends at a segment of MP4 that it cannot read. Stated lengths are rounded, so a little may be missing.
+    /// At the input's end: how much of its stated length has not come, unless missing segments explain that.
+    /// Stated lengths are rounded, so a little may be missing.
     var shortfall: Int64? {
         let played = progress.values.map(\.played)
         guard let statedLength, !hasHadGap, let reached = hasSeparateTracks ? played.min() : played.max()

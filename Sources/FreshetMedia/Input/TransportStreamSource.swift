@@ -162,7 +162,11 @@ final class TransportStreamSource {
             hasReportedDamage = true
             context.report(.notice(damage(isTail: isAtEnd && end - start < size)))
         }
-        if isFirstPass, isAtEnd, end - start < size, buffer[start] == TSPacket.syncByte {
+        // A power cut may leave zeros.
+        let isCutShort =
+            end - start < size && buffer[start] == TSPacket.syncByte
+            || end - start == limit && buffer[start] == 0 && buffer[end - 1] == 0
+        if isFirstPass, isAtEnd, isCutShort {
             context.gaps?.report(.cut, before: .distantFuture)
         }
         context.counters.add(.malformed)

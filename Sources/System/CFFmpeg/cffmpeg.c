@@ -46,6 +46,12 @@ static void note_segments(void *source, const char *format, va_list arguments) {
         segment_faults |= CFFMPEG_SEGMENTS_STOPPED;
     } else if (begins(format, "parse_playlist error")) {
         segment_faults |= CFFMPEG_PLAYLIST_MISSED;
+    } else if (begins(format, "Skip ('%s')")) {
+        if (strcmp(va_arg(arguments, const char *), "#EXT-X-DISCONTINUITY") == 0) segment_faults |= CFFMPEG_PLAYLIST_SPLICED;
+    } else if (begins(format, "Media sequence changed unexpectedly")) {
+        int64_t former = va_arg(arguments, int64_t), next = va_arg(arguments, int64_t);
+        // A cache may give a playlist that is a little older than the last one.
+        segment_faults |= next <= 1 && former > next + 2 ? CFFMPEG_PLAYLIST_RESTARTED : CFFMPEG_PLAYLIST_RENUMBERED;
     } else if (begins(format, "Stream ends prematurely")) {
         (void)va_arg(arguments, uint64_t);
         // A response without a length always ends so.

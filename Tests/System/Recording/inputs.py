@@ -74,7 +74,8 @@ class Origin(http.server.SimpleHTTPRequestHandler):
         page = b"<html><body>Please come back later.</body></html>"
         body = {"empty": b"", "page": page}.get(fault, whole[:len(whole) // 2])
         self.send_response(200)
-        self.send_header(*("Transfer-Encoding", "chunked") if fault == "chunks" else ("Content-Length", len(body)))
+        length = len(whole if fault == "broken" else body)
+        self.send_header(*("Transfer-Encoding", "chunked") if fault == "chunks" else ("Content-Length", length))
         self.end_headers()
         self.wfile.write(b"%x\r\n%s\r\n" % (len(body), body) if fault == "chunks" else body)
 
@@ -115,14 +116,19 @@ def a_manifest_is_whole_only_with_all_of_it(live):
     make_manifests(live)
     assert record(live, f"{origin}/n.mpd") == (0, "freshet: out.mkv is whole", 12)
     assert record(live, f"{origin}/show.m3u8", "--start", "6") == (0, "freshet: out.mkv is whole", 6)
-    for name, segment, fault in [("show.m3u8", "/2.m4s", "half"), ("show.mpd", "/0-3.m4s", "empty")]:
+    # The rest is recorded after a segment that is damaged for good.
+    for name, segment, fault in [("show.m3u8", "/2.m4s", "half"), ("show.mpd", "/0-3.m4s", "empty"),
+                                 ("show.mpd", "/0-3.m4s", "page")]:
         Origin.faults = {segment: [fault] * 100}
         status, line, seconds = record(live, f"{origin}/{name}")
-        assert status == 3 and seconds < 12, (name, line, seconds)
+        assert status == 3 and "1 gap" in line and 10 <= seconds < 12, (name, line, seconds)
+    Origin.faults = {"/2.m4s": ["half"]}
+    assert record(live, f"{origin}/show.m3u8") == (0, "freshet: out.mkv is whole", 12)
     manifest = (live.folder / "show.mpd").read_text()
     (live.folder / "two.mpd").write_text(re.sub("(?s)<Period.*</Period>", r"\g<0>\g<0>", manifest))
     Origin.faults = {}
-    assert record(live, f"{origin}/two.mpd")[0] == 3
+    status, said = freshet(live, "record", f"{origin}/two.mpd", "two.mkv")
+    assert status == 1 and "several periods" in said and not (live.folder / "two.mkv").exists(), said
     # The audio goes on while the video lacks a segment.
     Origin.faults = {"/0-3.m4s": [404] * 100}
     status, line, _ = record(live, f"{origin}/show.mpd", "--duration", "10s")
@@ -132,8 +138,47 @@ def a_manifest_is_whole_only_with_all_of_it(live):
     assert record(live, f"{origin}/master.m3u8") == (0, "freshet: out.mkv is whole", 12)
     Origin.faults = {"/media_1.m3u8": [404] * 100}
     assert record(live, f"{origin}/master.m3u8")[0] == 3
+    Origin.faults = {"/media_1.m3u8": ["broken"]}
+    status, said = freshet(live, "record", f"{origin}/master.m3u8", "broken.mkv")
+    assert status == 1 and "a playlist is cut short" in said, said
     Origin.faults, Origin.needs_cookie = {}, True
     assert record(live, f"{origin}/show.m3u8") == (0, "freshet: out.mkv is whole", 12)
+
+
+def a_playlist_may_be_spliced_or_start_again(live):
+    origin = Origin.start(live)
+    make_manifests(live)
+
+    def publish(name, first, entries):
+        lines = [each if isinstance(each, str) else f"#EXTINF:2,\n{each}.ts" for each in entries]
+        head = f"#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:{first}\n"
+        (live.folder / "next").write_text(head + "\n".join(lines) + "\n")
+        (live.folder / "next").rename(live.folder / name)
+
+    publish("spliced.m3u8", 0, [0, 1, "#EXT-X-DISCONTINUITY", 4, 5, "#EXT-X-ENDLIST"])
+    assert record(live, f"{origin}/spliced.m3u8") == (0, "freshet: out.mkv is whole", 8)
+    publish("hole.m3u8", 0, [0, 1, 4, 5, "#EXT-X-ENDLIST"])
+    assert record(live, f"{origin}/hole.m3u8")[0] == 3
+
+    publish("live.m3u8", 100, [0, 1, 2])
+    names = ["once.ts", "stay.ts"]
+    once = live.start(live.program, "record", f"{origin}/live.m3u8", names[0], "--timeout", "10min")
+    live.start(live.program, "record", f"{origin}/live.m3u8", names[1], "--timeout", "10min", "--stay")
+    live.wait("the recordings", lambda: all(checksums(live.folder / name)[0] for name in names))
+    publish("live.m3u8", 0, [3, 4, 5])
+    assert once.wait(DEADLINE_SECONDS) == 3 and "has started again" in log(live), log(live)
+    live.wait("the new segments", lambda: len(checksums(live.folder / "stay.ts")[0]) > 10 * FRAME_RATE)
+
+
+def live_dash_repeats_nothing(live):
+    origin = Origin.start(live)
+    ffmpeg(live, f"-f lavfi -i testsrc2=s=96x64:r={FRAME_RATE} -f lavfi -i sine=r=48000 -t 40 -c:v libx264 -g {FRAME_RATE} "
+                 "-preset ultrafast -c:a aac in.mp4")
+    live.start("ffmpeg", *"-v quiet -re -i in.mp4 -c copy -seg_duration 2 -window_size 5 -use_timeline 0 live.mpd".split())
+    live.wait("some segments", (live.folder / "chunk-stream1-00004.m4s").exists)
+    status, line, seconds = record(live, f"{origin}/live.mpd", "--duration", "10s")
+    pictures = checksums(live.folder / "out.mkv")[0]
+    assert len(set(pictures)) == len(pictures) and (status, round(seconds)) == (0, 10), (line, seconds)
 
 
 def an_end_in_order_is_told_from_a_break(live):
@@ -303,5 +348,6 @@ def a_still_screen_keeps_its_length(live):
 
 if __name__ == "__main__":
     sys.exit(main([a_segment_is_tried_again_and_then_is_a_gap, a_manifest_is_whole_only_with_all_of_it,
+                   a_playlist_may_be_spliced_or_start_again, live_dash_repeats_nothing,
                    an_end_in_order_is_told_from_a_break, a_relay_tells_a_pause_from_an_outage,
                    a_dead_connection_is_opened_again, a_still_screen_keeps_its_length]))

@@ -133,7 +133,13 @@ def check_finds_the_gaps_of_any_file(live):
         assert re.search(r"at 0:00:0[45] for (2\.[89]|3\.[012]) s", said), said
     film = (live.folder / "whole.mkv").read_bytes()
     (live.folder / "zeros.mkv").write_bytes(film[:len(film) // 2].ljust(len(film), b"\0"))
-    assert [freshet(live, "check", name)[0] for name in ("short.ts", "zeros.mkv")] == [3, 3]
+    assert live.run("ffmpeg", *"-i whole.ts -c copy -movflags faststart front.mp4".split()).returncode == 0
+    for name in "front.mp4", "whole.ts":
+        film = (live.folder / name).read_bytes()
+        (live.folder / name).with_stem("zeros").write_bytes(film[:len(film) // 376 * 188].ljust(len(film), b"\0"))
+    for name in "short.ts", "zeros.mkv", "zeros.mp4", "zeros.ts":
+        assert freshet(live, "check", name)[0] == 3, name
+        assert freshet(live, "record", name, "copy.mkv", "--overwrite")[0] == 3, name
 
     assert freshet(live, "record", "whole.ts", "r/%03d.ts", "--segment", "3s", "--index", "r/i.csv")[0] == 0
     assert freshet(live, "check", "r")[0] == 0

@@ -177,6 +177,8 @@ long cffmpeg_take_lost_count(void);
 static const int CFFMPEG_SEGMENT_MISSED = 1, CFFMPEG_SEGMENT_BROKEN = 2, CFFMPEG_SEGMENTS_STOPPED = 4;
 /// The HLS demuxer has begun without one of the playlists that the first one names.
 static const int CFFMPEG_PLAYLIST_MISSED = 8;
+/// An HLS playlist has a discontinuity, has lower sequence numbers than before, or counts from the beginning again.
+static const int CFFMPEG_PLAYLIST_SPLICED = 16, CFFMPEG_PLAYLIST_RENUMBERED = 32, CFFMPEG_PLAYLIST_RESTARTED = 64;
 
 /// This thread reads from `input` until the next call. If that is HLS or DASH, its faults are noted. The DASH demuxer lets
 /// nobody open its segments or give them options, so a request is told here to be repeated when it fails.
