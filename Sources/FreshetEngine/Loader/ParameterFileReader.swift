@@ -13,7 +13,7 @@ enum ParameterFileReader {
     private static let kinds: [(name: String, kind: StageParameter.Kind)] = [
         ("text", .text), ("location", .text), ("integer", .integer(0...Int.max)), ("duration", .duration),
         ("seconds", .seconds), ("latency", .latency), ("bitrate", .bitRate), ("ratio", .ratio),
-        ("flag", .flag), ("position", .seconds),
+        ("flag", .flag), ("position", .seconds), ("age", .seconds),
     ]
 
     private static let ruleFields = ["needs", "excludes", "neutral"]
@@ -115,6 +115,7 @@ enum ParameterFileReader {
             case "kind":
                 parameter.kind = try kind(try text(), at: field.value.location)
                 parameter.isPosition = try text() == "position"
+                if try text() == "age" { parameter.traits.insert(.retentionLimit) }
             case "min": lower = Int(try text()) ?? lower
             case "max": upper = Int(try text()) ?? upper
             case "choices": parameter.kind = .choice(try text().split(separator: "|").map { String($0) })

@@ -93,33 +93,17 @@ struct VideoHeaders {
         return found
     }
 
-    /// The units in the `extradata` of H.264 or HEVC, each once: muxers may repeat them. `nil` for another codec, and for
-    /// a record that is cut short (ISO/IEC 14496-15 §5.3.3.1, §8.3.3.1).
-    func distinctUnits(in extradata: UnsafeRawBufferPointer) -> [[UInt8]]? {
-        guard codec == AV_CODEC_ID_H264 || codec == AV_CODEC_ID_HEVC else { return nil }
+    /// The units of `headers`, which have start codes, each once: muxers may repeat them.
+    static func distinctUnits(in headers: UnsafeRawBufferPointer) -> [[UInt8]] {
         var units: Set<[UInt8]> = []
-        var offset = lengthByteCount == 0 ? 0 : codec == AV_CODEC_ID_H264 ? 5 : 22
-        func take(_ count: Int) -> Slice<UnsafeRawBufferPointer> {
-            defer { offset += count }
-            return extradata.dropFirst(offset).prefix(count)
+        var next = headers.bytes.nextUnit(from: 0)
+        while let start = next {
+            next = headers.bytes.nextUnit(from: start + 1)
+            // A zero in front of the next start code is padding.
+            let unit = headers[start..<(next.map { $0 - 3 } ?? headers.count)]
+            units.insert(unit.reversed().drop { $0 == 0 }.reversed())
         }
-        func number(_ byteCount: Int) -> Int { take(byteCount).reduce(0) { $0 << 8 | Int($1) } }
-        func takeUnits(_ count: Int) {
-            for _ in 0..<min(count, extradata.count) { units.insert(Array(take(number(2)))) }
-        }
-        if lengthByteCount == 0 {
-            while let start = nextUnit(in: extradata, from: offset) {
-                offset = end(ofUnitAt: start, in: extradata)
-                // A zero in front of the next start code is padding.
-                units.insert(extradata[start..<offset].reversed().drop { $0 == 0 }.reversed())
-            }
-        } else if codec == AV_CODEC_ID_H264 {
-            takeUnits(number(1) & 0x1F)
-            takeUnits(number(1))
-        } else {
-            for _ in 0..<number(1) { takeUnits(number(3) & 0xFFFF) }
-        }
-        return offset > extradata.count ? nil : units.sorted { $0.lexicographicallyPrecedes($1) }
+        return units.sorted { $0.lexicographicallyPrecedes($1) }
     }
 
     /// `frame` as a BLA picture, which begins a new sequence, if it is a CRA picture of HEVC (ITU-T H.265 table 7-1).

@@ -16,7 +16,7 @@ final class FileScan {
         let (head, isWhole) = try MediaOpener.head(of: bytes)
         mark = RecordMark()
         played = nil
-        finder.expectsSegmentGap = finder.hasAudio
+        finder.expectedCause = finder.hasAudio ? .deleted : nil
         if let stream = TransportStreamInput(
             bytes, head: head, isHeadWhole: isWhole, name: path, indexing: nil)
         {
@@ -25,7 +25,7 @@ final class FileScan {
             var options = Demuxer.Options(url: "file:" + path, name: path)
             options.isLocal = true
             finder.restart()
-            finder.expectsSegmentGap = false
+            finder.expectedCause = nil
             read(try Demuxer(FFmpeg.load(), options))
         }
         enterFindings()
@@ -51,7 +51,7 @@ final class FileScan {
                     lastStep = now - (played ?? now)
                 }
                 played = cutter.playedMicroseconds
-                if played ?? 0 > 0 { finder.expectsSegmentGap = false }
+                if played ?? 0 > 0 { finder.expectedCause = nil }
             }
         }
         // The last frame lasts about as long as the one before.
@@ -85,12 +85,7 @@ final class FileScan {
     @inline(__always)
     private func enterFindings() {
         guard !finder.findings.isEmpty else { return }
-        for var finding in exchange(&finder.findings, with: []) {
-            // The clocks skip between two files.
-            if finding.cause == .segment {
-                if finding.isPast { continue }
-                (finding.cause, finding.isKept) = (.deleted, false)
-            }
+        for finding in exchange(&finder.findings, with: []) {
             _ = mark.add(RecordingGap(finding, at: (played ?? 0) / 1000))
         }
     }

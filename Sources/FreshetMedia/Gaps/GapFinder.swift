@@ -26,8 +26,8 @@ final class GapFinder {
 
     /// What was found, until it is taken.
     var findings: [Finding] = []
-    /// A segment is missing here or soon after: a demuxer fetches ahead of the frames that it gives.
-    var expectsSegmentGap = false
+    /// Why the clocks would skip here or soon after: a demuxer has missed a segment, or another file begins.
+    var expectedCause: GapCause?
     /// True when a scrambled frame counts as missing.
     var losesScrambled = false
     /// By PID. Only those of video and audio are watched.
@@ -174,7 +174,7 @@ final class GapFinder {
     @inline(__always)
     private func judge(_ step: ClockSteps.Step, isAnnounced: Bool) {
         if case .skip(let length) = step { judge(skip: length, isAnnounced: isAnnounced) }
-        if expectsSegmentGap, case .long(let length) = step, length >= ClockSteps.shortestSkip {
+        if expectedCause == .segment, case .long(let length) = step, length >= ClockSteps.shortestSkip {
             add(Finding(cause: .segment, length: length, isPast: true))
         }
     }
@@ -185,8 +185,8 @@ final class GapFinder {
         let suspicion = isNear(suspicion?.position) ? suspicion : nil
         let wait = isNear(silence?.position) ? silence?.length : nil
         let mustRun = steps.hasAudio || suspicion != nil
-        if expectsSegmentGap, length > 0 {
-            add(Finding(cause: .segment, length: length, isKept: !isJump))
+        if let cause = expectedCause, length > 0 {
+            add(Finding(cause: cause, length: length, isKept: cause == .segment && !isJump))
         } else if isJump, let wait, mustRun || length < 0 {
             add(Finding(cause: .outage, length: wait))
         } else if !isAnnounced, isJump ? length > 0 && suspicion?.mayBeRestart == false : mustRun {

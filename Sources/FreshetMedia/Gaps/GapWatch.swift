@@ -50,7 +50,7 @@ final class GapWatch {
         ledger.noteArrival(timing: timing, delay: delay, isFirst: lastTime == nil || followsOutage)
         lastTime = now
         if timing != .segmented { finder.noteSilence(silence.count / 1000) }
-        guard finder.expectsSegmentGap, timing != .stored, now >= segmentDeadline ?? now else { return }
+        guard finder.expectedCause != nil, timing != .stored, now >= segmentDeadline ?? now else { return }
         endSegmentGap()
     }
 
@@ -107,7 +107,7 @@ final class GapWatch {
                     report.cause, length: (report.length ?? (hasPaused ? .zero : silence)).count / 1000)
                 continue
             }
-            finder.expectsSegmentGap = true
+            finder.expectedCause = .segment
             segmentDeadline = lastTime.map { $0 + Self.segmentLead }
         }
         reports.removeAll(where: isDue)
@@ -117,7 +117,7 @@ final class GapWatch {
     }
 
     private func endSegmentGap() {
-        finder.expectsSegmentGap = false
+        finder.expectedCause = nil
         if segmentDeadline.take() != nil { finder.note(.segment, length: 0) }
     }
 

@@ -78,7 +78,9 @@ private struct BoxBoundaries {
     private var hasFragment = false
 
     /// True within a fragment of MP4.
-    var isCutShort: Bool { hasFragment && left != nil && (left != 0 || type == Self.fragment) }
+    var isCutShort: Bool {
+        hasFragment && left != nil && (left != 0 || type == Self.fragment || !header.isEmpty)
+    }
     /// How much of that fragment's media data is still to come.
     var missingMediaByteCount: Int { hasFragment && type == Self.mediaData ? left ?? 0 : 0 }
 

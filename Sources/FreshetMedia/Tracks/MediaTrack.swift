@@ -194,10 +194,14 @@ final class MediaTrack: @unchecked Sendable {
     /// The part of the extradata that a decoder needs. FLAC's STREAMINFO also has the file's length and checksum.
     private var configuration: [UInt8] {
         let bytes = extradata
-        if let video = VideoHeaders(codec, extradata: bytes),
-            let units = bytes.withUnsafeBytes(video.distinctUnits)
-        {
-            return [UInt8(video.lengthByteCount)] + units.joined(separator: [0, 0, 1])
+        if codec == AV_CODEC_ID_H264 || codec == AV_CODEC_ID_HEVC {
+            let lengthByteCount = VideoHeaders(codec, extradata: bytes)?.lengthByteCount ?? 0
+            let filter = codec == AV_CODEC_ID_H264 ? "h264_mp4toannexb" : "hevc_mp4toannexb"
+            let headers =
+                lengthByteCount == 0
+                ? bytes : try? BitstreamFilter(ffmpeg, filter, parameters, timeBase).extradata
+            guard let units = headers?.withUnsafeBytes(VideoHeaders.distinctUnits) else { return bytes }
+            return [UInt8(lengthByteCount)] + units.joined(separator: [0, 0, 1])
         }
         guard codec == AV_CODEC_ID_FLAC, bytes.count == 34 else { return bytes }
         return Array(bytes[..<4] + bytes[10..<13]) + [bytes[13] & 0xF0]

@@ -49,11 +49,9 @@ extension CommandSyntax {
 
     /// How durations and rates are written, and what a bare number means for which option.
     private var values: HelpSection {
-        // These need a unit.
-        let limits = ["keep", "cache-keep", "rewind"]
         func names(_ kinds: StageParameter.Kind...) -> String {
             options.filter {
-                kinds.contains($0.parameter.kind) && !limits.contains($0.name)
+                kinds.contains($0.parameter.kind) && !$0.parameter.traits.contains(.retentionLimit)
             }.map { "--" + $0.name }.joined(
                 separator: ", ")
         }

@@ -32,7 +32,7 @@ struct ReturningInput: ~Copyable {
     private var attemptStart = Instant.zero
     /// Somebody was told that the medium is not there.
     private var isMissed = false
-    /// When it has last given a packet.
+    /// When the turn began in which it has last given a packet.
     private var lastGiven = Instant.zero
     /// Live HLS or DASH has ended. Its manifest goes on listing the last segments, until the next stream begins.
     private var hasManifestEnded = false
@@ -198,7 +198,7 @@ struct ReturningInput: ~Copyable {
 
     private mutating func greet(context: inout StageContext) {
         wait.reset()
-        lastGiven = MonotonicClock.now
+        lastGiven = context.now
         if isMissed { context.report(.notice("\(options.name) is there again")) }
         isMissed = false
         context.problem = nil
