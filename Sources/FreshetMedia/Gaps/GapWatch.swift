@@ -6,6 +6,8 @@ final class GapWatch {
     private static let segmentLead = Nanoseconds.seconds(40)
     /// A source that should go on, and has been silent for so long at the end, is away.
     private static let outageTimeout = Nanoseconds.seconds(1)
+    /// A stage before may hold a stream's last frames back, and then give them within this time.
+    private static let tailLength = Nanoseconds.seconds(1)
 
     let ledger: GapLedger
     private let finder = GapFinder()
@@ -18,6 +20,10 @@ final class GapWatch {
     @exclusivity(unchecked) private var silence = Nanoseconds.zero
     /// A missing segment that no skip of the timestamps has shown is counted then.
     @exclusivity(unchecked) private var segmentDeadline: Instant?
+    /// The last silence of a second or more, and when it ended.
+    private var longSilence: (length: Nanoseconds, end: Instant)?
+    /// When a pause was reported that has brought no such silence yet.
+    private var earlyPause: Instant?
     private var hasBeenCut = false
 
     init(history: GapHistory?) {
@@ -48,10 +54,31 @@ final class GapWatch {
         silence = timing == .stored ? .zero : now - (lastTime ?? now)
         let delay = timing == .received ? now - first.info.liveArrival(isReceived: true, now: now) : .zero
         ledger.noteArrival(timing: timing, delay: delay, isFirst: lastTime == nil || followsOutage)
+        if timing != .segmented, silence >= Self.outageTimeout { endSilence(now: now) }
         lastTime = now
-        if timing != .segmented { finder.noteSilence(silence.count / 1000) }
         guard finder.expectedCause != nil, timing != .stored, now >= segmentDeadline ?? now else { return }
         endSegmentGap()
+    }
+
+    /// The packets just before a long silence may have been the rest of a stream that had stopped earlier.
+    private func endSilence(now: Instant) {
+        let start = now - silence
+        let former = exchange(&longSilence, with: (silence, now))
+        if let pause = earlyPause.take(), start - pause < Self.tailLength * 3 {
+            reports.removeAll(where: \.cause.isAbsence)
+            return notePause()
+        }
+        finder.noteSilence(silence.count / 1000)
+        if let former, start - former.end < Self.tailLength, finder.hasAudio,
+            reports.contains(where: { $0.cause == .outage })
+        {
+            silence = now - former.end + former.length
+        }
+    }
+
+    private func notePause() {
+        finder.findings.append(GapFinder.Finding(cause: .pause, length: silence.count / 1000))
+        finder.restart()
     }
 
     /// The frames up to the next keyframe are lost, since a new demuxer begins after a silence.
@@ -112,8 +139,8 @@ final class GapWatch {
         }
         reports.removeAll(where: isDue)
         guard hasPaused else { return }
-        finder.findings.append(GapFinder.Finding(cause: .pause, length: silence.count / 1000))
-        finder.restart()
+        (earlyPause, longSilence) = (silence < Self.outageTimeout ? lastTime : nil, nil)
+        notePause()
     }
 
     private func endSegmentGap() {

@@ -18,6 +18,8 @@ final class TransportStreamSource {
     private let loop: TransportStreamLoop?
     private var isFirstPass = true
     private var isNewRound = false
+    /// The last bytes were zeros and no packet, as a power cut leaves them.
+    private var endsWithZeros = false
     private var hasReportedDamage = false
     private var canScatter = true
     private var scattered = ScatteredRead(packetLimit: 96, byteCountEach: fullByteCount)
@@ -70,6 +72,9 @@ final class TransportStreamSource {
         var byteCount = nextPiece(context: &context)
         // A call that gives nothing says that it is idle or at the end: nobody would call again.
         while byteCount == 0 {
+            if isAtEnd, isFirstPass, exchange(&endsWithZeros, with: false) {
+                context.gaps?.report(.cut, before: .distantFuture)
+            }
             if isAtEnd, try !beginNextPass() { return pause != nil }
             // A pipe that gives nothing must not keep the thread from what else it has to do.
             isIdle = try !bytes.isReady(within: 50)
@@ -123,6 +128,7 @@ final class TransportStreamSource {
         _ packet: consuming Packet, into output: inout PacketBatch, context: inout StageContext
     ) {
         let own = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount])
+        endsWithZeros = own.first == 0 && own.last == 0
         loop?.pass(own)
         limit?.trim(&packet)
         if packet.byteCount == 0 { return }
@@ -162,11 +168,7 @@ final class TransportStreamSource {
             hasReportedDamage = true
             context.report(.notice(damage(isTail: isAtEnd && end - start < size)))
         }
-        // A power cut may leave zeros.
-        let isCutShort =
-            end - start < size && buffer[start] == TSPacket.syncByte
-            || end - start == limit && buffer[start] == 0 && buffer[end - 1] == 0
-        if isFirstPass, isAtEnd, isCutShort {
+        if isFirstPass, isAtEnd, end - start < size, buffer[start] == TSPacket.syncByte {
             context.gaps?.report(.cut, before: .distantFuture)
         }
         context.counters.add(.malformed)

@@ -16,6 +16,8 @@ struct DurationTimer {
 
     /// When ``hasExpired(packetCount:progress:now:)`` is to be called.
     private(set) var deadline: Instant?
+    /// True for HLS and DASH, which are silent between their segments.
+    var isSegmented = false
     private let duration: Nanoseconds
     private var end: Instant?
     private var packets = (count: 0, checkCount: 0)
@@ -40,9 +42,8 @@ struct DurationTimer {
         packets = (packetCount, packetCount == packets.count ? packets.checkCount + 1 : 0)
         recorded = (progress, progress == recorded.progress ? recorded.checkCount + 1 : 0)
         let idleLimit = progress == 0 ? DurationTimer.firstIdleCheckCount : DurationTimer.idleCheckCount
-        let hasExpired =
-            now >= end
-            && (packets.checkCount >= DurationTimer.silentCheckCount || recorded.checkCount >= idleLimit)
+        let isSilent = !isSegmented && packets.checkCount >= DurationTimer.silentCheckCount
+        let hasExpired = now >= end && (isSilent || recorded.checkCount >= idleLimit)
         self.deadline = hasExpired ? nil : now + DurationTimer.checkInterval
         return hasExpired
     }

@@ -187,6 +187,7 @@ public final class Recorder {
             if case .undecided = mode {
                 try decide(packet)
                 durationTimer?.begin(now: context.now)
+                durationTimer?.isSegmented = context.gaps?.timing == .segmented
             }
             if case .interruptedRemux(let writer) = mode {
                 gaps.noteNewDemuxer()
