@@ -1,5 +1,5 @@
 import CFFmpeg
-import FreshetCore
+package import FreshetCore
 import FreshetWire
 import Glibc
 
@@ -115,7 +115,7 @@ final class NestedInputs {
         // The demuxer would wait until the numbers are as high as before.
         if cffmpeg_take_segment_faults(CFFMPEG_PLAYLIST_RESTARTED) != 0 { hasRestarted = true }
         if hasRestarted {
-            lastFailure = "its playlist has started again"
+            lastFailure = StageError.playlistRestart
             return Int32(CFFMPEG_IO_ERROR)
         }
         let location = String(cString: url)
@@ -225,6 +225,13 @@ final class NestedInputs {
         if isCutShort(io) { hasCutPlaylist = true }
         return original.io_close2(context, io)
     }
+}
+
+extension StageError {
+    fileprivate static let playlistRestart = "its playlist has started again"
+
+    /// True when live HLS counts its segments from the beginning again. It goes on when it is opened again.
+    package var isPlaylistRestart: Bool { message.hasSuffix(Self.playlistRestart) }
 }
 
 extension AVIOContext {

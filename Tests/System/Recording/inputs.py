@@ -161,13 +161,13 @@ def a_playlist_may_be_spliced_or_start_again(live):
     assert record(live, f"{origin}/hole.m3u8")[0] == 3
 
     publish("live.m3u8", 100, [0, 1, 2])
-    names = ["once.ts", "stay.ts"]
-    once = live.start(live.program, "record", f"{origin}/live.m3u8", names[0], "--timeout", "10min")
-    live.start(live.program, "record", f"{origin}/live.m3u8", names[1], "--timeout", "10min", "--stay")
-    live.wait("the recordings", lambda: all(checksums(live.folder / name)[0] for name in names))
+    recorder = live.start(live.program, "record", f"{origin}/live.m3u8", "live.ts", "--timeout", "10min")
+    live.wait("the recording", lambda: checksums(live.folder / "live.ts")[0])
     publish("live.m3u8", 0, [3, 4, 5])
-    assert once.wait(DEADLINE_SECONDS) == 3 and "has started again" in log(live), log(live)
-    live.wait("the new segments", lambda: len(checksums(live.folder / "stay.ts")[0]) > 10 * FRAME_RATE)
+    live.wait("the new segments", lambda: len(checksums(live.folder / "live.ts")[0]) > 8 * FRAME_RATE)
+    publish("live.m3u8", 0, [3, 4, 5, "#EXT-X-ENDLIST"])
+    assert recorder.wait(DEADLINE_SECONDS) == 3 and "has started again" in log(live), log(live)
+    assert len(picture_times(live, "live.ts")) == 12 * FRAME_RATE
 
 
 def live_dash_repeats_nothing(live):

@@ -129,7 +129,13 @@ struct ReturningInput: ~Copyable {
                 .failure("\(options.name) has ended"), wasOpen: true,
                 isInOrder: hasManifestEnded || isSRT && !hasDied,
                 context: &context)
-        } catch { try miss(error, wasOpen: true, context: &context) }
+        } catch {
+            if error.isPlaylistRestart {
+                reopen(because: error.message, context: &context)
+            } else {
+                try miss(error, wasOpen: true, context: &context)
+            }
+        }
         return true
     }
 
@@ -159,12 +165,16 @@ struct ReturningInput: ~Copyable {
         self.medium = consume medium
         if output.count > given, pauseEnd == nil { greet(context: &context) }
         if hasMore, let stop = watch?.takeStop() {
-            context.report(.notice("\(options.location): \(stop); reopening it"))
-            context.gaps?.report(.outage, before: MonotonicClock.now)
-            self.medium = nil
-            retryTime = context.now
+            reopen(because: "\(options.location): \(stop)", context: &context)
         }
         return hasMore
+    }
+
+    private mutating func reopen(because reason: String, context: inout StageContext) {
+        context.report(.notice("\(reason); reopening it"))
+        context.gaps?.report(.outage, before: MonotonicClock.now)
+        medium = nil
+        retryTime = context.now
     }
 
     private mutating func miss(

@@ -31,7 +31,7 @@ import Testing
         wire.bytes[13] = 0xFF
         wire.bytes += [1, 2, 3, 4]
         #expect(
-            wire.firstPacket { Heartbeat($0) }?.flags == [.isEnding, .retransmits, .confirmsNacks, .hasFEC])
+            wire.firstPacket { Heartbeat($0) }?.flags == Heartbeat.Flags(rawValue: 0b11_1111))
     }
 
     @Test func otherMessagesAreNotHeartbeats() {
