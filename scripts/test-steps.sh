@@ -192,8 +192,9 @@ step-subtitles-core() { unshare -Urnm Tests/System/Subtitles/pages.py "$release_
 step-recording() {
     local folder=Tests/System/Recording name
     $folder/power_cut.py "$release_program" 1 100 && $folder/retention.py "$release_program" 1 200 || return
-    # In seed 1133, the disk fills within the header of an MP4 fragment.
+    # In seed 1133, the disk fills within the header of an MP4 fragment. In 5089, it fills just after a cut.
     $folder/gaps.py "$release_program" 1 200 && $folder/gaps.py "$release_program" 1133 1133 || return
+    $folder/gaps.py "$release_program" 5089 5089 || return
     for name in players rewind promises files stored inputs day; do $folder/$name.py "$release_program" || return; done
 }
 step-recording-core() {

@@ -322,5 +322,7 @@ final class FrameRecording: FrameWriter {
         disk.complete(
             done.file, startMicroseconds: done.start - (first ?? done.start),
             durationMicroseconds: done.end - done.start)
+        // Later frames would otherwise take the last space on a disk from the end of this file.
+        for part in parts { part.file.endBlock() }
     }
 }

@@ -109,6 +109,9 @@ final class QueuedFile: MuxedBytes {
     /// that of an MP4 first. A full disk or a power cut between the two would destroy the file.
     func holdRewrites() { heldBefore = size }
 
+    /// Its next bytes are written after all that any file has been given so far.
+    func endBlock() { open = nil }
+
     /// Adds `bytes`. It waits only while the disk is too far behind.
     func append(_ bytes: UnsafeRawBufferPointer) {
         var rest = bytes

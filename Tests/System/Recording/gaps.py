@@ -42,6 +42,11 @@ def checksums(*paths):
     return [read(path) for path in paths]
 
 
+def is_marked_complete(path):
+    name = "user.freshet.record"
+    return name in os.listxattr(path) and os.getxattr(path, name).split()[3] != b"-"
+
+
 class Trial:
     def __init__(self, live, work, seed):
         self.live = live
@@ -167,7 +172,7 @@ class Trial:
                 excess = length - len(hole) / FRAME_RATE
                 assert excess > -TOLERANCE and (excess < TOLERANCE or self.source == "http"), (gaps, hole)
         # A source that stands still for long ends the segment, and a kill after that cuts nothing.
-        if how == "kill" and os.getxattr(max(paths, key=os.path.getmtime), "user.freshet.record").split()[3] != b"-":
+        if how == "kill" and all(map(is_marked_complete, paths)):
             assert last >= plan.end - 2, "a file that lacks pictures is marked as complete"
             is_clean = True
         # A crash and the time until the next run are one gap. A programme that is fetched again lacks nothing between.
