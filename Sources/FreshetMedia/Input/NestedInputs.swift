@@ -112,15 +112,21 @@ final class NestedInputs {
                 return original.io_open(context, result, url, flags, options ?? own)
             }
         }
+        return openForHLS(String(cString: url), options: options?.pointee, of: context, into: result)
+    }
+
+    private func openForHLS(
+        _ location: String, options: OpaquePointer?, of context: Context?,
+        into result: UnsafeMutablePointer<IO?>
+    ) -> Int32 {
         // The demuxer would wait until the numbers are as high as before.
         if cffmpeg_take_segment_faults(CFFMPEG_PLAYLIST_RESTARTED) != 0 { hasRestarted = true }
         if hasRestarted {
             lastFailure = StageError.playlistRestart
             return Int32(CFFMPEG_IO_ERROR)
         }
-        let location = String(cString: url)
         let isRemote = Self.isRemote(location)
-        let given = ffmpeg.entries(options?.pointee)
+        let given = ffmpeg.entries(options)
         let settings =
             (isRemote ? [("rw_timeout", "\(requestTimeout.count / 1000)")] : []) + given + cookies
             + connection

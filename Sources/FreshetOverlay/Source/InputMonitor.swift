@@ -45,3 +45,18 @@ struct InputMonitor {
         context.gaps?.takeReports(after: &reportCount, into: &reports)
     }
 }
+
+extension InputMonitor {
+    /// Has `node`, a tree's source, report an absence that is new.
+    @inline(__always)
+    mutating func report(to node: inout TreeNode, isNew: Bool = false, context: borrowing StageContext) {
+        if update(isNew: isNew, context: context), let absence { node.report(absence) }
+    }
+
+    /// That source sends a packet. An absence before it is reported first.
+    @inline(__always)
+    mutating func noteSent(by node: inout TreeNode, context: borrowing StageContext) {
+        report(to: &node, context: context)
+        noteSent(context: context)
+    }
+}

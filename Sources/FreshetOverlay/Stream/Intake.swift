@@ -100,6 +100,11 @@ struct Intake: ~Copyable {
         if isPaused { context.gaps?.awaitsEnd = false }
     }
 
+    /// The same, where a tree's coordinator passes it on.
+    mutating func note(_ state: StreamStateMessage, context: borrowing StageContext) {
+        if let absence = state.absence { note(absence, of: state.epoch, context: context) }
+    }
+
     /// Numbers the next packets as the source does, which has sent `known` lately.
     mutating func realign(near known: Int64) {
         sequence.reset(near: known)

@@ -106,9 +106,7 @@ package struct StreamNode: ~Copyable {
     package mutating func receive(_ event: CoordinatorEvent, context: inout StageContext) {
         hasNews = true
         authenticator?.receive(event)
-        if case .message(.streamState(let state)) = event, let absence = state.absence {
-            intake.note(absence, of: state.epoch, context: context)
-        }
+        if case .message(.streamState(let state)) = event { intake.note(state, context: context) }
         tree?.receive(event, context: &context)
     }
 

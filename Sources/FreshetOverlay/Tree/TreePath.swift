@@ -199,8 +199,7 @@ package struct TreePath: ~Copyable {
         let info = packet.info
         // Late packets of the epoch before are dropped.
         guard info.epoch == inputEpoch || restart(with: info, context: &context) else { return }
-        reportAbsence(context: context)
-        monitor.noteSent(context: context)
+        monitor.noteSent(by: &node, context: context)
         node.delivery.packetByteCount = max(node.delivery.packetByteCount, UInt16(clamping: packet.byteCount))
         if info.isDamaged { node.delivery.damagedCount &+= 1 }
         guard note(packet, from: nil, now: context.now),
@@ -213,7 +212,7 @@ package struct TreePath: ~Copyable {
     package mutating func restart(with first: PacketInfo, context: inout StageContext) -> Bool {
         guard Int32(bitPattern: first.epoch &- inputEpoch) > 0 else { return false }
         inputEpoch = first.epoch
-        reportAbsence(isNew: true, context: context)
+        monitor.report(to: &node, isNew: true, context: context)
         guard first.ssrc != node.configuration.join.epoch else {
             let reason = "the source has restarted with the same SSRC, and viewers cannot tell"
             let remedy = "use freshet send, or put depacketize ! packetize before tree-send"
@@ -224,13 +223,6 @@ package struct TreePath: ~Copyable {
         session.noteBeginning(first.extendedSequence, now: context.now)
         node.begin(first.ssrc, at: first.extendedSequence)
         return true
-    }
-
-    @inline(__always)
-    private mutating func reportAbsence(isNew: Bool = false, context: borrowing StageContext) {
-        if monitor.update(isNew: isNew, context: context), let absence = monitor.absence {
-            node.report(absence)
-        }
     }
 
     /// The source has sent everything.
@@ -355,7 +347,7 @@ package struct TreePath: ~Copyable {
     /// Does and sends what is due; fails when the coordinator has refused a member that it never admitted.
     mutating func advance(context: inout StageContext) throws(StageError) {
         if !isLeaving { session.advance(output, context: &context) }
-        reportAbsence(context: context)
+        monitor.report(to: &node, context: context)
         run(context: &context)
         if let failure = session.failure { throw .failure(failure) }
     }

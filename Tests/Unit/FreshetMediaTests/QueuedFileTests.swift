@@ -28,4 +28,16 @@ import Testing
         let text = try String(contentsOfFile: options.path, encoding: .utf8)
         #expect(text == (isCompleted ? "mdat" : "free") + " fragments index")
     }
+
+    @Test func `a block splits only what no block can hold`() {
+        let capacity = QueuedFile.Block.capacity
+        func added(_ counts: Int...) -> [Int?] {
+            let block = QueuedFile.Block()
+            return counts.map { count in
+                [UInt8](repeating: 1, count: count).withUnsafeBytes { block.append($0, generation: 0) }
+            }
+        }
+        #expect(added(capacity - 10, 11, 10) == [capacity - 10, 0, 10])
+        #expect(added(capacity + 1) == [capacity])
+    }
 }

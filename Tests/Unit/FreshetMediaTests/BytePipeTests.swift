@@ -2,7 +2,7 @@ import Testing
 
 @testable import FreshetMedia
 
-struct WriteBoundaryTests {
+struct BytePipeTests {
     @Test func `a read of a pipe ends at each boundary`() {
         let pipe = BytePipe(capacity: 64)
         let places = [5, 0, 7, 9].map { count in
@@ -12,17 +12,5 @@ struct WriteBoundaryTests {
         var buffer = [UInt8](repeating: 0, count: 8)
         let counts = (0..<5).map { _ in buffer.withUnsafeMutableBytes(pipe.readAvailable) }
         #expect(places == [5, 5, 12, 21] && counts == [5, 7, 8, 1, 0])
-    }
-
-    @Test func `a block splits only what no block can hold`() {
-        let capacity = QueuedFile.Block.capacity
-        func added(_ counts: Int...) -> [Int?] {
-            let block = QueuedFile.Block()
-            return counts.map { count in
-                [UInt8](repeating: 1, count: count).withUnsafeBytes { block.append($0, generation: 0) }
-            }
-        }
-        #expect(added(capacity - 10, 11, 10) == [capacity - 10, 0, 10])
-        #expect(added(capacity + 1) == [capacity])
     }
 }
