@@ -99,6 +99,7 @@ final class Demuxer: FrameReader {
     override var statedMicroseconds: Int64? { container.statedMicroseconds }
     override var formatName: String { container.formatName }
     override var subtitleCount: Int { container.subtitleCount }
+    override var playlistRestart: PlaylistRestart? { container.playlistRestart }
 
     /// A ``LiveClock`` must see the frames of a network source as they arrive, unless they come in fragments.
     override func setDelivery(_ delivery: Delivery) {

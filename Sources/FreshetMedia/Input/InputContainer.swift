@@ -26,6 +26,8 @@ final class InputContainer {
         var patience: ConnectionPatience?
         /// Is told what is missing.
         var gaps: StreamGaps?
+        /// What live HLS goes on from.
+        var playlistRestart: PlaylistRestart?
         /// How much of the stream to probe for streams that have not begun, in microseconds; `nil` is FFmpeg's choice.
         var analyzeMicroseconds: Int64?
         /// Where to start, in microseconds from the medium's start.
@@ -87,8 +89,10 @@ final class InputContainer {
             ffmpeg, of: context, connection: options.connection, rule: options.fileRule, timeout: timeout,
             requestTimeout: options.timeout * 4 / 5)
         self.nested = nested
+        let fixed =
+            NestedInputs.settings + (options.playlistRestart == nil ? [] : [("live_start_index", "0")])
         var settings = OptionDictionary(
-            ffmpeg, NestedInputs.defaults + options.connection + options.settings + NestedInputs.settings)
+            ffmpeg, NestedInputs.defaults + options.connection + options.settings + fixed)
         ffmpeg.forgetLog()
         timeout.restart()
         var faults = SegmentFaults()
@@ -119,7 +123,7 @@ final class InputContainer {
         let hasOneRendition = kinds.count { $0 == AVMEDIA_TYPE_VIDEO } <= 1
         self.faults.takePlaylistFault(isGap: !kinds.contains(AVMEDIA_TYPE_AUDIO), for: options.gaps)
         self.faults.take(areGaps: hasOneRendition && context.pointee.duration > 0, for: options.gaps)
-        self.faults.isDASH = formatName == "dash"
+        (self.faults.isDASH, self.faults.formerRestart) = (formatName == "dash", options.playlistRestart)
         if isSegmented, context.pointee.duration > 0 { self.faults.statedLength = context.pointee.duration }
     }
 
@@ -135,6 +139,8 @@ final class InputContainer {
     func takeMissedSegments() -> Bool { exchange(&faults.hasNews, with: false) }
     /// At the end: how many microseconds of HLS or DASH have not come, although no segment was left out.
     var shortfall: Int64? { MediaInterrupt.isRequested ? nil : faults.shortfall }
+    /// Set when live HLS has failed because its playlist has started again.
+    var playlistRestart: PlaylistRestart? { nested.hasRestarted ? faults.restart : nil }
     /// True for HLS and DASH.
     let isSegmented: Bool
     /// True for MP4 and QuickTime.

@@ -19,6 +19,7 @@ final class InputReader {
     private var stream: TransportStreamSource?
     private var frames: FrameReader?
     /// The readers that ``frames`` consists of, as far as they are needed.
+    private(set) var source: FrameReader?
     private var playlist: PlaylistReader?
     private var clock: LiveReader?
     private var limit: FrameLimit?
@@ -56,7 +57,7 @@ final class InputReader {
             }
         }
         guard case .frames(var reader) = opened.source else { return }
-        playlist = reader as? PlaylistReader
+        (source, playlist) = (reader, reader as? PlaylistReader)
         if playlist == nil, opened.isFinite || opened.lengthMicroseconds != nil {
             entry = PlayingEntry(location: opened.location)
             entry?.length = opened.lengthMicroseconds.map { .microseconds($0) }

@@ -63,6 +63,8 @@ public struct MediaInput: ~Copyable {
         package var position: PlayoutPosition?
         /// Is told what is missing.
         package var gaps: StreamGaps?
+        /// What live HLS goes on from.
+        package var playlistRestart: PlaylistRestart?
         /// Set for a source that is opened again when its connection has died. It replaces ``timeout`` for a server.
         package var patience: ConnectionPatience?
         /// What is opened instead of ``location``, if it has that location.
@@ -108,6 +110,8 @@ public struct MediaInput: ~Copyable {
     package var retryTime: Instant? { reader.retryTime }
     /// How much of ``Options/duration`` is left; zero once it is over.
     package var remaining: Nanoseconds? { reader.remaining }
+    /// Set when reading has failed, and the medium goes on if it is opened again with this.
+    package var playlistRestart: PlaylistRestart? { reader.source?.playlistRestart }
     private let reader: InputReader
 
     /// Opens what `options` say; waits for a server. Interrupted (``MediaInterrupt``), it is a medium at its

@@ -336,6 +336,7 @@ struct MediaOpener {
         demuxing.timeout = isLocal || hasBytes ? .zero : serverTimeout
         demuxing.patience = isLocal || hasBytes ? nil : options.patience
         demuxing.gaps = options.gaps
+        demuxing.playlistRestart = options.playlistRestart
         demuxing.isLocal = isLocal
         demuxing.startMicroseconds = options.start.count / 1000
         // RTMP does not say which tracks there are. One that has not come after three seconds is added when it does.

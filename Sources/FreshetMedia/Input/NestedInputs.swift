@@ -1,5 +1,5 @@
 import CFFmpeg
-package import FreshetCore
+import FreshetCore
 import FreshetWire
 import Glibc
 
@@ -27,6 +27,8 @@ final class NestedInputs {
     private(set) var lastFailure: String?
     /// True once a playlist has broken off.
     private(set) var hasCutPlaylist = false
+    /// True once a playlist counts its segments from the beginning again. Nothing more is opened then.
+    private(set) var hasRestarted = false
     /// Why a file was refused. The HLS demuxer would skip it and go on.
     private(set) var refusal: StageError?
     private let ffmpeg: FFmpeg
@@ -39,7 +41,6 @@ final class NestedInputs {
     private var cookies: NamedValues = []
     /// A copy of the context as it was made, for its own callbacks.
     private let original: AVFormatContext
-    private var hasRestarted = false
     private var segments: [IO: InputBridge] = [:]
     /// By playlist, which is known by where it keeps its open segment.
     private var tables: [UnsafeMutablePointer<IO?>: StablePIDs.Tables] = [:]
@@ -122,7 +123,7 @@ final class NestedInputs {
         // The demuxer would wait until the numbers are as high as before.
         if cffmpeg_take_segment_faults(CFFMPEG_PLAYLIST_RESTARTED) != 0 { hasRestarted = true }
         if hasRestarted {
-            lastFailure = StageError.playlistRestart
+            lastFailure = "its playlist has started again"
             return Int32(CFFMPEG_IO_ERROR)
         }
         let isRemote = Self.isRemote(location)
@@ -231,13 +232,6 @@ final class NestedInputs {
         if isCutShort(io) { hasCutPlaylist = true }
         return original.io_close2(context, io)
     }
-}
-
-extension StageError {
-    fileprivate static let playlistRestart = "its playlist has started again"
-
-    /// True when live HLS counts its segments from the beginning again. It goes on when it is opened again.
-    package var isPlaylistRestart: Bool { message.hasSuffix(Self.playlistRestart) }
 }
 
 extension AVIOContext {

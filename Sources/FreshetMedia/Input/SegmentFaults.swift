@@ -29,6 +29,8 @@ struct SegmentFaults {
     var hasSeparateTracks = false
     /// False for HLS, whose clock may start again at any segment.
     var isDASH = false
+    /// Where the input before this one has broken off, until the first frame has come.
+    var formerRestart: PlaylistRestart?
     /// The faults that were met since they were last taken.
     private var faults: Int32 = 0
     /// What HLS has shown of its playlists.
@@ -44,6 +46,9 @@ struct SegmentFaults {
     /// By stream: the time of its last frame, and how long the input has played until that.
     private var progress: [Int32: (time: Int64, played: Int64)] = [:]
 
+    /// Where the input would go on, if its playlist started again now.
+    var restart: PlaylistRestart { PlaylistRestart(lastTimes: progress.mapValues(\.time)) }
+
     /// Runs `body`, which reads from `context` on this thread. A failed request for a DASH segment is repeated.
     mutating func watch(_ context: UnsafeMutablePointer<AVFormatContext>, _ body: () -> Int32) -> Int32 {
         cffmpeg_watch_segments(context)
@@ -58,6 +63,9 @@ struct SegmentFaults {
     mutating func note(time: Int64, of stream: Int32, isAudio: Bool, skipped: Int64, for gaps: StreamGaps?)
         -> Step
     {
+        if formerRestart.take()?.isContinued(at: time, of: stream) == false {
+            gaps?.report(.outage, before: Instant(nanoseconds: SilenceTimeout.now()))
+        }
         // A track may begin late.
         let last = progress[stream] ?? (time, progress.values.map(\.played).max() ?? skipped)
         let step = time - last.time

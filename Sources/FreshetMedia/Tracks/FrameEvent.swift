@@ -38,6 +38,8 @@ class FrameReader {
     var formatName: String { "" }
     /// How many streams of subtitles one input has, whether they are selected or not.
     var subtitleCount: Int { 0 }
+    /// Set when one input has failed, and goes on if it is opened again with this.
+    var playlistRestart: PlaylistRestart? { nil }
     /// Says how the input's data arrives, before the first event is read. That decides how frames are interleaved.
     func setDelivery(_ delivery: Delivery) {}
 }

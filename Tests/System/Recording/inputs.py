@@ -160,14 +160,23 @@ def a_playlist_may_be_spliced_or_start_again(live):
     publish("hole.m3u8", 0, [0, 1, 4, 5, "#EXT-X-ENDLIST"])
     assert record(live, f"{origin}/hole.m3u8")[0] == 3
 
-    publish("live.m3u8", 100, [0, 1, 2])
-    recorder = live.start(live.program, "record", f"{origin}/live.m3u8", "live.ts", "--timeout", "10min")
-    live.wait("the recording", lambda: checksums(live.folder / "live.ts")[0])
-    publish("live.m3u8", 0, [3, 4, 5])
-    live.wait("the new segments", lambda: len(checksums(live.folder / "live.ts")[0]) > 8 * FRAME_RATE)
-    publish("live.m3u8", 0, [3, 4, 5, "#EXT-X-ENDLIST"])
-    assert recorder.wait(DEADLINE_SECONDS) == 3 and "has started again" in log(live), log(live)
-    assert len(picture_times(live, "live.ts")) == 12 * FRAME_RATE
+    def restart(name, former, later, status):
+        publish("live.m3u8", 100, former)
+        recorder = live.start(live.program, "record", f"{origin}/live.m3u8", name, "--timeout", "10min")
+        live.wait("the recording", lambda: checksums(live.folder / name)[0])
+        publish("live.m3u8", 0, later)
+        count = 2 * FRAME_RATE * len(former + later)
+        live.wait("the new segments", lambda: len(checksums(live.folder / name)[0]) > count - 4 * FRAME_RATE)
+        publish("live.m3u8", 0, [*later, "#EXT-X-ENDLIST"])
+        assert recorder.wait(DEADLINE_SECONDS) == status, log(live)
+        assert f"{name} is {'incomplete: 1 gap' if status else 'whole'}" in log(live), log(live)
+        assert len(picture_times(live, name)) == count
+
+    # A live playlist is otherwise joined three segments before its end.
+    restart("on.ts", [0, 1], [2, 3, 4, 5], 0)
+    restart("on.mkv", [0, 1], [2, 3, 4, 5], 0)
+    restart("skipped.ts", [0, 1], [3, 4, 5], 3)
+    restart("again.ts", [3, 4, 5], [0, 1, 2], 3)
 
 
 def live_dash_repeats_nothing(live):

@@ -70,7 +70,10 @@ struct ReturningInput: ~Copyable {
         if options.timeout == nil, returns || isHosted {
             options.patience = ConnectionPatience(awaitsCaller: URLParts.isListener(options.location))
         }
-        defer { listener?.report(to: &context) }
+        defer {
+            listener?.report(to: &context)
+            options.playlistRestart = nil
+        }
         do throws(StageError) {
             try listener?.listen()
             try SRTLog.capture(in: srtLog, endingWaits: true) { () throws(StageError) in
@@ -130,7 +133,7 @@ struct ReturningInput: ~Copyable {
                 isInOrder: hasManifestEnded || isSRT && !hasDied,
                 context: &context)
         } catch {
-            if error.isPlaylistRestart {
+            if options.playlistRestart != nil {
                 reopen(because: error.message, context: &context)
             } else {
                 try miss(error, wasOpen: true, context: &context)
@@ -157,7 +160,11 @@ struct ReturningInput: ~Copyable {
         guard var medium = medium.take() else { return false }
         isIdle = false
         let given = output.count
-        let hasMore = try medium.read(into: &output, context: &context)
+        let hasMore: Bool
+        do throws(StageError) { hasMore = try medium.read(into: &output, context: &context) } catch {
+            (options.playlistRestart, options.duration) = (medium.playlistRestart, medium.remaining)
+            throw error
+        }
         isIdle = medium.isIdle
         pauseEnd = medium.retryTime
         if let watch { options.patience?.isVideoAlone = watch.isVideoAlone }
@@ -165,6 +172,7 @@ struct ReturningInput: ~Copyable {
         self.medium = consume medium
         if output.count > given, pauseEnd == nil { greet(context: &context) }
         if hasMore, let stop = watch?.takeStop() {
+            context.gaps?.report(.outage, before: MonotonicClock.now)
             reopen(because: "\(options.location): \(stop)", context: &context)
         }
         return hasMore
@@ -172,7 +180,6 @@ struct ReturningInput: ~Copyable {
 
     private mutating func reopen(because reason: String, context: inout StageContext) {
         context.report(.notice("\(reason); reopening it"))
-        context.gaps?.report(.outage, before: MonotonicClock.now)
         medium = nil
         retryTime = context.now
     }
