@@ -18,6 +18,9 @@ package enum GapCause: String, Sendable, CaseIterable {
     case deleted
     /// The source had ended its stream in order, so nothing is missing.
     case pause
+
+    /// True for a time without any stream, whether that is a loss or not.
+    package var isAbsence: Bool { self == .outage || self == .pause }
 }
 
 /// What the stages of one pipeline know to be missing of its stream, and what its recorders make of that. They run on

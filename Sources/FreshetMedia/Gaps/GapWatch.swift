@@ -139,8 +139,9 @@ final class GapWatch {
         }
         reports.removeAll(where: isDue)
         guard hasPaused else { return }
-        (earlyPause, longSilence) = (silence < Self.outageTimeout ? lastTime : nil, nil)
-        notePause()
+        // What follows at once may be the stream's last frames. The pause is then noted when its length is known.
+        (earlyPause, longSilence) = (timing != .stored && silence < Self.outageTimeout ? lastTime : nil, nil)
+        if earlyPause == nil { notePause() } else { finder.restart() }
     }
 
     private func endSegmentGap() {
@@ -156,9 +157,4 @@ final class GapWatch {
         }
         finder.findings.removeAll(keepingCapacity: true)
     }
-}
-
-extension GapCause {
-    /// True for a time without any stream, whether that is a loss or not.
-    fileprivate var isAbsence: Bool { self == .outage || self == .pause }
 }

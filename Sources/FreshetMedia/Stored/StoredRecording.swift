@@ -40,12 +40,6 @@ struct StoredRecording {
                 {
                     all.removeLast()
                 }
-                // A pause may be noted before a stream's last frames, and again with its length in the next file.
-                if !gap.isLoss, gap.to == 0, let last = all.last, !last.gap.isLoss,
-                    offset - last.offset - last.gap.to < 3000, last.gap.length < 1000
-                {
-                    all.removeLast()
-                }
                 all.append((gap, file.path, offset))
             }
             offset += file.milliseconds

@@ -32,8 +32,7 @@ struct InputMonitor {
         guard absence == nil else { return false }
         // A backup's outages have a length, and leave no silence.
         let first = reports.first {
-            ($0.cause == .pause || $0.cause == .outage) && $0.length == nil
-                && $0.arrival > lastSent - Self.longestDelay
+            $0.cause.isAbsence && $0.length == nil && $0.arrival > lastSent - Self.longestDelay
         }
         absence = first.map { $0.cause == .pause ? .ended : .away }
         return absence != nil
