@@ -1,6 +1,5 @@
 import CFFmpeg
 import FreshetCore
-import FreshetWire
 
 /// A segment of HLS from a server. When its connection breaks, it is requested again and goes on where it was.
 final class SegmentBytes: MediaBytes {
@@ -67,22 +66,20 @@ final class SegmentBytes: MediaBytes {
 /// Follows the sizes of a segment's top-level boxes (ISO/IEC 14496-12 §4.2). libavformat reads all segments as one stream,
 /// so it does not see where one ends early, and takes the next ones for its rest.
 private struct BoxBoundaries {
-    private static let fragment = Array("moof".utf8)
-    private static let mediaData = Array("mdat".utf8)
-    private static let sizes = 8...(256 << 20)
+    private static let sizes = BoxHeader.byteCount...(256 << 20)
 
-    private var header: [UInt8] = []
-    private var type: [UInt8] = []
+    /// The last bytes of headers, and how many of them are the next box's.
+    private var header: UInt64 = 0
+    private var headerCount = 0
+    private var kind: BoxHeader.Kind?
     /// What is left of the present box; `nil` once the bytes have shown to be no boxes.
     private var left: Int? = 0
     private var hasFragment = false
 
     /// True within a fragment of MP4.
-    var isCutShort: Bool {
-        hasFragment && left != nil && (left != 0 || type == Self.fragment || !header.isEmpty)
-    }
+    var isCutShort: Bool { hasFragment && left != nil && (left != 0 || kind == .fragment || headerCount > 0) }
     /// How much of that fragment's media data is still to come.
-    var missingMediaByteCount: Int { hasFragment && type == Self.mediaData ? left ?? 0 : 0 }
+    var missingMediaByteCount: Int { hasFragment && kind == .mediaData ? left ?? 0 : 0 }
 
     mutating func take(_ bytes: UnsafeRawBufferPointer) {
         var rest = bytes[...]
@@ -90,11 +87,12 @@ private struct BoxBoundaries {
             self.left = max(0, left - rest.count)
             rest = rest.dropFirst(left)
             guard let byte = rest.popFirst() else { return }
-            header.append(byte)
-            guard header.count == 8 else { continue }
-            let size = Int(header.span.bytes.uint32(at: 0))
-            (self.left, type, header) = (Self.sizes.contains(size) ? size - 8 : nil, Array(header[4...]), [])
-            if type == Self.fragment { hasFragment = true }
+            (header, headerCount) = (header << 8 | UInt64(byte), (headerCount + 1) % BoxHeader.byteCount)
+            guard headerCount == 0 else { continue }
+            let box = BoxHeader(header)
+            self.left = Self.sizes.contains(Int(box.size)) ? Int(box.size) - BoxHeader.byteCount : nil
+            kind = box.kind
+            if kind == .fragment { hasFragment = true }
         }
     }
 }

@@ -6,11 +6,7 @@ import Glibc
 struct CutShortFile: ~Copyable {
     private typealias SegmentSize = (sizeField: Range<Int64>, end: Int64)
 
-    /// The types of MP4 boxes (ISO/IEC 14496-12), and the IDs of Matroska elements (RFC 9559).
-    private static let fileType: UInt32 = 0x6674_7970
-    private static let movie: UInt32 = 0x6D6F_6F76
-    private static let mediaData: UInt32 = 0x6D64_6174
-    private static let fragmentIndex: UInt32 = 0x6D66_7261
+    /// The IDs of Matroska elements (RFC 9559).
     private static let ebml: UInt32 = 0x1A45_DFA3
     private static let segment: UInt32 = 0x1853_8067
     private static let cluster: UInt32 = 0x1F43_B675
@@ -37,7 +33,7 @@ struct CutShortFile: ~Copyable {
         var whole = end
         if head[0] == TSPacket.syncByte {
             whole -= end % Int64(TSPacket.byteCount)
-        } else if head.span.bytes.uint32(at: 4) == CutShortFile.fileType {
+        } else if box(at: 0).kind == .fileType {
             whole = endOfFragments(before: end)
         } else if head.span.bytes.uint32(at: 0) == CutShortFile.ebml {
             let found = findClusters(before: end)
@@ -55,13 +51,16 @@ struct CutShortFile: ~Copyable {
 
     /// Cuts off the beginning of an MP4 fragment that has no media data yet. FFmpeg would refuse the whole file for it.
     func dropPartialHeader() {
-        let head = read(at: 0, count: 8)
-        guard head.span.bytes.uint32(at: 4) == CutShortFile.fileType else { return }
+        guard box(at: 0).kind == .fileType else { return }
         let whole = endOfFragments(before: byteCount)
-        let header = read(at: whole, count: 8)
-        if whole > 0, whole + Int64(header.span.bytes.uint32(at: 0)) + 8 > byteCount {
-            ftruncate(descriptor, off_t(whole))
-        }
+        if whole > 0, whole + box(at: whole).size + 8 > byteCount { ftruncate(descriptor, off_t(whole)) }
+    }
+
+    private func box(at position: Int64) -> BoxHeader { BoxHeader(number(at: position)) }
+
+    private func number(at position: Int64) -> UInt64 {
+        let bytes = read(at: position, count: 8)
+        return bytes.span.bytes.uint64(at: 0)
     }
 
     /// Bytes behind the file's end are zeros.
@@ -87,18 +86,16 @@ struct CutShortFile: ~Copyable {
     private func endOfFragments(before end: Int64) -> Int64 {
         var position: Int64 = 0
         var whole: Int64 = 0
-        var seen: Set<UInt32> = []
+        var seen: Set<BoxHeader.Kind?> = []
         while true {
-            let header = read(at: position, count: 16)
-            let type = header.span.bytes.uint32(at: 4)
-            let shortSize = header.span.bytes.uint32(at: 0)
-            let size = shortSize == 1 ? Int64(clamping: header.span.bytes.uint64(at: 8)) : Int64(shortSize)
-            let limit = type == CutShortFile.movie ? min(byteCount, end + CutShortFile.movieZeroLimit) : end
-            guard size >= 8, size <= limit - position else { return whole }
+            let box = box(at: position)
+            let size = box.size == 1 ? Int64(clamping: number(at: position + 8)) : box.size
+            let limit = box.kind == .movie ? min(byteCount, end + CutShortFile.movieZeroLimit) : end
+            guard size >= BoxHeader.byteCount, size <= limit - position else { return whole }
             position += size
-            seen.insert(type)
-            let ends = [CutShortFile.movie, CutShortFile.mediaData, CutShortFile.fragmentIndex].contains(type)
-            if ends, seen.isSuperset(of: [CutShortFile.movie, CutShortFile.mediaData]) { whole = position }
+            seen.insert(box.kind)
+            let ends = [.movie, .mediaData, .fragmentIndex].contains(box.kind)
+            if ends, seen.isSuperset(of: [.movie, .mediaData]) { whole = position }
         }
     }
 
