@@ -18,7 +18,7 @@ final class TransportStreamSource {
     private let loop: TransportStreamLoop?
     private var isFirstPass = true
     private var isNewRound = false
-    /// The last bytes were zeros and no packet, as a power cut leaves them.
+    /// The last bytes that were read are zeros and no packet, as a power cut leaves them.
     private var endsWithZeros = false
     private var hasReportedDamage = false
     private var canScatter = true
@@ -104,7 +104,7 @@ final class TransportStreamSource {
             canScatter = false
             return false
         }
-        if left == 0 { isAtEnd = true }
+        if left == 0 { isAtEnd = true } else { endsWithZeros = false }
         let given = output.count
         while left >= size, hasOnlyPackets(UnsafeRawBufferPointer(scattered.firstBytes)),
             let packet = scattered.take()
@@ -127,9 +127,7 @@ final class TransportStreamSource {
     private func give(
         _ packet: consuming Packet, into output: inout PacketBatch, context: inout StageContext
     ) {
-        let own = UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount])
-        endsWithZeros = own.first == 0 && own.last == 0
-        loop?.pass(own)
+        loop?.pass(UnsafeMutableRawBufferPointer(rebasing: packet.unsafeWritableBytes[..<packet.byteCount]))
         limit?.trim(&packet)
         if packet.byteCount == 0 { return }
         if let watch { watch.take(packets: packet.bytes, now: context.now) }
@@ -181,6 +179,7 @@ final class TransportStreamSource {
                 return count
             }
         }
+        endsWithZeros = start + limit == end && buffer[start] == 0 && buffer[end - 1] == 0
         return limit
     }
 
@@ -201,7 +200,7 @@ final class TransportStreamSource {
         }
         let count = try bytes.read(into: UnsafeMutableRawBufferPointer(rebasing: buffer[end...]))
         end += count
-        if count == 0 { isAtEnd = true }
+        if count == 0 { isAtEnd = true } else { endsWithZeros = false }
     }
 
     private func beginNextPass() throws(StageError) -> Bool {

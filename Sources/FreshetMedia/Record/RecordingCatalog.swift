@@ -121,7 +121,6 @@ final class RecordingCatalog {
         throws(StageError)
     {
         let time = WallClock.milliseconds
-        record.write(to: file.descriptorPath)
         try file.sync()
         if options.segment > .zero { FileTime.correct(file.path, to: time) }
         var complete = record.file(

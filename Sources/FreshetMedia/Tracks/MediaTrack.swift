@@ -213,7 +213,8 @@ final class MediaTrack: @unchecked Sendable {
         let (one, two) = (parameters.pointee, other.parameters.pointee)
         return one.codec_type == two.codec_type && one.codec_id == two.codec_id && one.width == two.width
             && one.height == two.height && one.sample_rate == two.sample_rate
-            && one.ch_layout.nb_channels == two.ch_layout.nb_channels && configuration == other.configuration
+            && one.ch_layout.nb_channels == two.ch_layout.nb_channels
+            && (extradata == other.extradata || configuration == other.configuration)
             && inBandConfiguration == other.inBandConfiguration && orientation == other.orientation
             && pixelAspect == other.pixelAspect
     }

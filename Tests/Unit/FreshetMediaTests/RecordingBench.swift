@@ -30,9 +30,10 @@ final class RecordingBench {
         try catalog.begin(at: nil)
         let file = try files.next(at: seconds)
         try file.write(text: text)
+        let mark = RecordMark(run: run, number: Int(count) + 1)
+        mark.write(to: file.descriptorPath)
         try catalog.add(
-            file, mark: RecordMark(run: run, number: Int(count) + 1), startMicroseconds: count * 2_000_000,
-            durationMicroseconds: 2_000_000)
+            file, mark: mark, startMicroseconds: count * 2_000_000, durationMicroseconds: 2_000_000)
         count += 1
         return file.path
     }

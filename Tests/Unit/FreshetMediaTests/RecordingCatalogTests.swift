@@ -64,6 +64,16 @@ import Testing
         #expect(left(in: "s").isEmpty)
     }
 
+    @Test func `a run that completes no file adds no second gap to a channel's history`() throws {
+        var options = options()
+        let history = GapHistory()
+        options.gapHistory = history
+        history[endOf: options.path] = 1_000_000
+        for time: Int64 in [1_002_000, 1_005_000] { try RecordingBench(options).catalog.begin(at: time) }
+        #expect(history.tally.count == 1 && history.tally.missing == 5000)
+        #expect(history.tally.recent == [RecordingGap(cause: .restart, time: 1_000_000, length: 5000)])
+    }
+
     @Test func `listed files outside the folder stay, and unlisted ones in it are reported`() throws {
         try recordOld(options("other/%03d.ts"))
         try Folder.create(for: clips.path("r/001.ts"))
