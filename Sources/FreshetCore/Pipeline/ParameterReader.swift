@@ -20,7 +20,7 @@ public enum ParameterReader {
                     + "write \(larger)m\(smaller)s or \(larger)h\(smaller)m")
         }
         let limit = parameter.kind == .seconds ? "ten years at most" : "a year at most"
-        let wanted = isTooLong(text, parameter.kind) ? limit : expectation(parameter.kind)
+        let wanted = isTooLong(text, parameter.kind) ? limit : expectation(of: parameter)
         throw .usage("\(owner): \(parameter.name) must be \(wanted), not '\(text)'")
     }
 
@@ -67,6 +67,12 @@ public enum ParameterReader {
         case .choice(let words):
             return words.contains(text) ? .text(text) : nil
         }
+    }
+
+    /// What a value of `parameter` looks like. The age of what is kept needs a unit.
+    package static func expectation(of parameter: StageParameter) -> String {
+        parameter.kind == .seconds && parameter.traits.contains(.retentionLimit)
+            ? "a time such as 30min, 12h or 7d" : expectation(parameter.kind)
     }
 
     /// What a value of `kind` looks like, for error messages and help.

@@ -36,7 +36,7 @@ enum StagesCommand {
             HelpSection(rows: [("input", "\(descriptor.takes)"), ("output", "\(descriptor.gives)")])
         ]
         let rows = descriptor.parameters.map { parameter in
-            let kind = parameter.kind == .text ? "" : " [\(ParameterReader.expectation(parameter.kind))]"
+            let kind = parameter.kind == .text ? "" : " [\(ParameterReader.expectation(of: parameter))]"
             let value =
                 parameter.kind == .flag && parameter.defaultText?.isEmpty == false
                 ? parameter.defaultText : nil
