@@ -51,6 +51,8 @@ public struct MediaInput: ~Copyable {
         package var isBackup = false
         /// False to give the entries of a playlist no added tracks but silence.
         package var fillsTracks = true
+        /// Set for the files of one recording. It has the milliseconds from the zero of a file's clock to that of the next.
+        var segmentLengths: [String: Int64]?
         /// Which subtitles become DVB subtitles.
         package var subtitles = SubtitleChoice.off
         /// The subtitle files of the one film that is being opened.

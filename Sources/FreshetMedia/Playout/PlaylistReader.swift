@@ -120,7 +120,8 @@ final class PlaylistReader: FrameReader {
 
     private func open(_ entry: PlaylistWalk.Entry) throws(StageError) {
         let reader = try reader(of: entry)
-        let head = try EntryHead(of: reader, location: entry.playing.location)
+        let head = try EntryHead(
+            of: reader, location: entry.playing.location, segmentLengths: opener.options.segmentLengths)
         let format = head.format
         let place =
             walk.isSingleFile ? "the input" : "entry \(entry.playing.number) of \(entry.playing.count)"

@@ -251,7 +251,8 @@ final class FrameRecording: FrameWriter {
 
     /// Opens the next segment. Older ones than `part` are completed, unless a running video is still written to them.
     private func cut(after part: MuxedFile, at decode: Int64) throws(StageError) -> MuxedFile {
-        if followsStill(at: decode, in: part) { part.end = decode }
+        // The last picture is shown until the cut.
+        if !format.tracks.contains(where: \.isAudio) { part.end = max(part.end, decode) }
         try completeBeforeCut()
         let next = try open(
             at: decode,

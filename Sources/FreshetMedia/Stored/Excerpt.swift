@@ -64,6 +64,9 @@ struct Excerpt {
         takeGaps(of: recording, from: first, to: end, times: time.map { ($0, duration) })
         let paths = recording.files[indices].map(\.path)
         (options.location, options.furtherLocations) = (paths[0], Array(paths.dropFirst()))
+        // A file that begins with a cut has its zero there. Any other has it at its first frame that is shown.
+        let cut = recording.files[indices.clamped(to: 1..<Int.max)].filter { $0.hasRecord && $0.gaps.isEmpty }
+        options.segmentLengths = Dictionary(cut.map { ($0.path, $0.milliseconds) }, uniquingKeysWith: min)
         options.start = .milliseconds(first - skipped)
         options.duration = end.map { .milliseconds($0 - first) }
         (options.isDemuxed, options.fillsTracks) = (true, false)

@@ -16,12 +16,18 @@ struct PlaylistClock {
         var isAudioJoined = true
         /// True when the entry is coded like the one before.
         var isAlike = false
+        /// True for a segment of a recording, and how far its clock's zero is from that of the next one, if that is known.
+        var isSegment = false
+        var length: Int64?
 
         var earliest: Int64? { [video, audio].compactMap { $0 }.min() }
     }
 
     /// One track of an entry may begin so long before another of the last entry ends, as in the segments of a recording.
     private static let overlapLimit = MediaTime.ticksPerSecond / 2
+
+    /// Between two segments, a longer pause of the video is no rounding, but a variable frame rate.
+    private static let roundingLimit = MediaTime.ticksPerSecond / 100
 
     /// What is added to the entry's times.
     private(set) var offset: Int64 = 0
@@ -32,6 +38,7 @@ struct PlaylistClock {
     /// The decoding time of the last picture, and whether the entry's pictures have passed that of the entry before.
     private var pictureDecode: Int64?
     private var isPastJoin = false
+    private var length: Int64?
 
     /// A clock whose first entry begins at `end`, or keeps its own times.
     init(continuing end: Int64?) { self.end = end }
@@ -47,6 +54,7 @@ struct PlaylistClock {
         videoEnd = nil
         lastDecode = [:]
         isPastJoin = false
+        length = start.length
         return earliest + offset
     }
 
@@ -58,9 +66,10 @@ struct PlaylistClock {
                 let byAudio = audioEnd.flatMap { end in start.audio.map { end - $0 } }
                 least = max(byAudio ?? .min, whole - PlaylistClock.overlapLimit)
             }
-            if least - (videoEnd - video) <= (start.isAudioJoined ? AudioJoiner.reach : 0) {
-                least = videoEnd - video
-            }
+            // Without audio, only the length of a segment tells how long its last picture is shown.
+            if let length, start.length != nil, start.audio == nil { least = max(least, offset + length) }
+            let reach = start.isSegment ? PlaylistClock.roundingLimit : AudioJoiner.reach
+            if least - (videoEnd - video) <= (start.isAudioJoined ? reach : 0) { least = videoEnd - video }
         }
         // AVI counts whole frames, and a rounded offset would move its video against its audio.
         guard start.videoTick > MediaTime.ticksPerSecond / 1000 else { return least }
