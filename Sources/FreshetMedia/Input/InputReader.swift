@@ -13,8 +13,8 @@ final class InputReader {
     var knownGaps: ArraySlice<RecordingGap> = []
     /// The time of the first frame, and how long before the start that is.
     private var origin: (time: MediaTime?, preroll: Int64)?
-    /// How many of those gaps were reported.
-    private var gapCount: Int64 = 0
+    /// When the last gap may have been reported. Later frames arrive no earlier, also within one turn of the pipeline.
+    private var gapTime = Instant.zero
     private let opener: InputOpener
     private var stream: TransportStreamSource?
     private var frames: FrameReader?
@@ -137,20 +137,23 @@ final class InputReader {
             }
             watch?.take(event, now: context.now)
             packer?.put(event, into: &output, context: &context)
-            if !knownGaps.isEmpty || gapCount > 0 { placeGaps(before: event, in: output, context: context) }
+            if !knownGaps.isEmpty { placeGaps(before: event, in: output, context: context) }
             switch event {
             case .format(let format): beginEntry(with: format)
             // A folder may have more notices than the context holds.
-            case .notice: hasReported = isLive || playlist != nil
-            case .frame: if isLive { return true }
+            case .notice:
+                hasReported = isLive || playlist != nil
+                if playlist != nil { gapTime = Instant(nanoseconds: SilenceTimeout.now()) }
+            case .frame:
+                if gapTime > context.now { output[output.count - 1].info.arrival = gapTime }
+                if isLive { return true }
             }
             if hasReported { break }
         }
         return true
     }
 
-    /// Reports the known gaps before `event`, which is the last packet of `output`. Its arrival tells it from the frames
-    /// before such a gap.
+    /// Reports the known gaps before `event`, which is the last packet of `output`.
     private func placeGaps(
         before event: FrameEvent, in output: borrowing PacketBatch, context: borrowing StageContext
     ) {
@@ -159,15 +162,13 @@ final class InputReader {
         let time = output[output.count - 1].info.mediaTime
         origin?.time = first ?? time
         reportGaps(upTo: time.since(first ?? time).count / 1_000_000 - preroll, context: context)
-        output[output.count - 1].info.arrival = context.now + Nanoseconds(gapCount)
     }
 
     private func reportGaps(upTo offset: Int64, context: borrowing StageContext) {
         while let gap = knownGaps.first, gap.from <= offset {
             knownGaps.removeFirst()
-            gapCount += 1
-            context.gaps?.report(
-                gap.cause, before: context.now + Nanoseconds(gapCount), length: .milliseconds(gap.length))
+            gapTime = max(gapTime, context.now) + Nanoseconds(1)
+            context.gaps?.report(gap.cause, before: gapTime, length: .milliseconds(gap.length))
         }
     }
 

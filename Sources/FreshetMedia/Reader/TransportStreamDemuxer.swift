@@ -12,6 +12,8 @@ final class TransportStreamDemuxer: FrameReader {
     var onStall: (() throws(StageError) -> Void)?
     /// For how long bytes have come since the last frame; `nil` once that was a stall.
     private var frameless: Nanoseconds?
+    /// Is told once of video that cannot be decoded.
+    private var gaps: StreamGaps?
     private let bytes: MediaBytes
     private let reader: TransportStreamReader
     private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 32 * 1024, alignment: 64)
@@ -34,7 +36,7 @@ final class TransportStreamDemuxer: FrameReader {
     }
 
     private init(_ ffmpeg: FFmpeg, _ options: Demuxer.Options, bytes: MediaBytes, interleaves: Bool) {
-        self.bytes = bytes
+        (self.bytes, gaps) = (bytes, options.gaps)
         reader = TransportStreamReader(
             ffmpeg, name: options.name, for: .whole(options.selection, interleaves: interleaves),
             startTimeoutMicroseconds: TransportStreamDemuxer.startTimeoutMicroseconds)
@@ -76,6 +78,7 @@ final class TransportStreamDemuxer: FrameReader {
         } else {
             try reader.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
         }
+        if reader.hasUndecodableVideo { gaps.take()?.report(.loss, before: .zero, length: .zero) }
         events = reader.popEvents()[...]
         // A silence of the input is no stall of its frames.
         frameless = events.isEmpty ? frameless.map { $0 + min(wait, .seconds(1)) } : .zero

@@ -243,6 +243,9 @@ final class TransportStreamReader {
         reportFaults()
     }
 
+    /// True once a video is left out for more than its first keyframe, as when its parameter sets do not come.
+    var hasUndecodableVideo: Bool { readers.all.contains { $0.follower.undecodedKeyframeCount > 1 } }
+
     private func reportFaults() {
         if !hasReportedDamage, readers.all.contains(where: { $0.hasLeftOutDamage || $0.follower.hasDamage }) {
             hasReportedDamage = true

@@ -37,6 +37,8 @@ final class StreamFollower {
     private(set) var hasDamage = false
     /// True while frames are awaited to describe the track.
     private(set) var isDescribing: Bool
+    /// How many keyframes were left out, since the video could not be described by them.
+    private(set) var undecodedKeyframeCount = 0
     /// The stream's parser, where libavformat has not probed it.
     var parser: FrameParser?
     private let ffmpeg: FFmpeg
@@ -136,7 +138,8 @@ final class StreamFollower {
             signature = found
         }
         // Nobody can decode what comes before the first keyframe of a late stream.
-        if !isDescribing { ready.append(label(sample)) }
+        if !isDescribing { return ready.append(label(sample)) }
+        if sample.isKeyframe { undecodedKeyframeCount += 1 }
     }
 
     /// Opening a decoder takes long, so a header that has told nothing is tried again only after a while.

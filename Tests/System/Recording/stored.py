@@ -3,6 +3,7 @@
 
 import csv
 import datetime
+import itertools
 import json
 import os
 import pathlib
@@ -114,6 +115,58 @@ def a_part_is_copied_from_an_offset(live):
             assert 6 * FRAME_RATE <= len(got) <= 7 * FRAME_RATE, (source, len(got))
         status, said = freshet(live, "record", kind, "late.mkv", "--start", "1h")
         assert status != 0 and len(said.splitlines()) == 1, said
+
+
+def segments_are_joined_as_they_were(live):
+    """The frame rate is constant, or varies from the second segment on, with audio and without."""
+    def times(name):
+        done = live.run("ffprobe", *"-v error -select_streams v -show_entries packet=pts_time -of csv=p=0".split(), name)
+        found = sorted(float(word.strip(b",")) for word in done.stdout.split())
+        return [each - found[0] for each in found]
+
+    trials = itertools.product(["", "-f lavfi -i sine=d=40"], [1, 0.5], ["mkv", "mp4"])
+    for number, (audio, kept, kind) in enumerate(trials):
+        made = live.run("ffmpeg", *f"-y -f lavfi -i testsrc2=s=96x64:r=30000/1001:d=40 {audio} -fps_mode passthrough -g 20 "
+                                   f"-vf select=lt(random(0)\\,{kept})+lt(t\\,3) -c:v libx264 -c:a aac in.mkv".split())
+        assert made.returncode == 0, made.stderr
+        options = ["--segment", "2s", "--index", f"{number}/i.csv"]
+        assert freshet(live, "record", "in.mkv", f"{number}/%03d.{kind}", *options)[0] == 0
+        assert freshet(live, "record", str(number), "out.mkv", "--overwrite") == (0, "freshet: out.mkv is whole\n")
+        error = max(abs(a - b) for a, b in zip(times("in.mkv"), times("out.mkv"), strict=True))
+        assert error < 0.02, (audio, kept, kind, error)
+
+
+def what_a_copy_lacks_is_a_gap_in_its_place(live):
+    (live.folder / "films").mkdir()
+    film = live.clip("films/1.mp4", "red", 6).read_bytes()
+    for name, content in [("2.mp4", film[:3000]), ("3.mp4", film)]:
+        (live.folder / "films" / name).write_bytes(content)
+    status, said = freshet(live, "record", "films", "films.mkv")
+    assert status == 3 and re.search("1 gap; at 0:00:0[56]", said), said
+
+    # Only the first keyframe has its parameter sets. The others get a type that decoders ignore.
+    stream = live.clip("once.ts", "red", 12).read_bytes()
+    start = stream.index(b"\0\0\1\x65")
+    (live.folder / "once.ts").write_bytes(stream[:start] + re.sub(b"\0\0\1[\x67\x68]", b"\0\0\1\x1f", stream[start:]))
+    assert freshet(live, "record", "once.ts", "r/%03d.ts", "--segment", "2s", "--index", "r/i.csv")[0] == 0
+    assert freshet(live, "record", "r", "all.mkv") == (0, "freshet: all.mkv is whole\n")
+    status, said = freshet(live, "record", "r", "part.mkv", "--start", "6", "--duration", "3s")
+    assert status == 3 and "1 gap" in said, said
+
+
+def a_backup_is_an_outage_to_the_end(live):
+    live.run("ffmpeg", *"-f lavfi -i color=blue:s=96x54 -frames:v 1 slate.png".split())
+    sender = Sender(live)
+    record = {"output": "show.ts", "index": "index.csv"}
+    service = live.serve({"channels": {"c": {"source": SOURCE, "backup": "slate.png", "record": record}}})
+    send(live, sender, 5)
+    live.wait("the backup", lambda: "the backup plays" in log(live).rpartition("it replaces the backup")[2])
+    time.sleep(4)
+    service.terminate()
+    assert service.wait(DEADLINE_SECONDS) == 0
+    status, said = freshet(live, "check", "index.csv")
+    length = re.search(r" for ([\d.]+) s: the source was away", gap_lines(said)[-1])
+    assert status == 3 and length and float(length[1]) >= 4, said
 
 
 def check_finds_the_gaps_of_any_file(live):
@@ -295,4 +348,5 @@ if __name__ == "__main__":
     sys.exit(main([a_programme_is_cut_by_the_clock, a_part_is_copied_from_an_offset, check_finds_the_gaps_of_any_file,
                    damaged_segments_are_gaps, a_time_names_one_moment, segments_of_audio_have_their_lengths,
                    a_channel_tells_its_gaps, a_new_limit_does_not_interrupt_the_recording,
-                   an_unclear_limit_refuses_only_its_channel]))
+                   an_unclear_limit_refuses_only_its_channel, segments_are_joined_as_they_were,
+                   what_a_copy_lacks_is_a_gap_in_its_place, a_backup_is_an_outage_to_the_end]))
