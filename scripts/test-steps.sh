@@ -190,11 +190,12 @@ step-subtitles() {
 }
 step-subtitles-core() { unshare -Urnm Tests/System/Subtitles/pages.py "$release_program" core; }
 step-recording() {
-    local folder=Tests/System/Recording name
+    local folder=Tests/System/Recording name seed
     $folder/power_cut.py "$release_program" 1 100 && $folder/retention.py "$release_program" 1 200 || return
-    # In seed 1133, the disk fills within the header of an MP4 fragment. In 5089, it fills just after a cut.
-    $folder/gaps.py "$release_program" 1 200 && $folder/gaps.py "$release_program" 1133 1133 || return
-    $folder/gaps.py "$release_program" 5089 5089 || return
+    # In seed 1133, the disk fills within the header of an MP4 fragment. In 5089 and 4715, a run ends just after a cut.
+    # In 7146, it fills in two runs, of which the second is short.
+    $folder/gaps.py "$release_program" 1 200 || return
+    for seed in 1133 4715 5089 7146; do $folder/gaps.py "$release_program" $seed $seed || return; done
     for name in players rewind promises files stored inputs day; do $folder/$name.py "$release_program" || return; done
 }
 step-recording-core() {

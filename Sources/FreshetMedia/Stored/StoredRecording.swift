@@ -31,15 +31,18 @@ struct StoredRecording {
     var gaps: [(gap: RecordingGap, path: String, offset: Int64)] {
         var all: [(gap: RecordingGap, path: String, offset: Int64)] = []
         var offset: Int64 = 0
+        var cutRun: UInt32?
         for file in files {
             for gap in file.gaps where offset + gap.to > 0 || [.loss, .segment, .cut].contains(gap.cause) {
-                // A file is cut short when its recorder stops. Just after a cut, two files are open.
-                let reach = gap.cause == .cut && gap.from > 0 ? FrameRecording.longestLag / 1000 : 0
+                // A file is cut short when its recorder stops. Just after a cut, two files of one run are open.
+                let isOfSameRun = gap.cause == .cut && gap.from > 0 && cutRun != nil && cutRun == file.run
+                let reach = isOfSameRun ? FrameRecording.longestLag / 1000 : 0
                 if gap.cause == .restart || gap.cause == .cut, let last = all.last, last.gap.cause == .cut,
                     last.offset + last.gap.to + reach >= offset + gap.from
                 {
                     all.removeLast()
                 }
+                if gap.cause == .cut { cutRun = file.run }
                 all.append((gap, file.path, offset))
             }
             offset += file.milliseconds
@@ -112,6 +115,9 @@ struct StoredRecording {
 }
 
 extension RecordedFile {
+    /// The run of the recorder that has written it, if its mark says so.
+    fileprivate var run: UInt32? { RecordMark(of: path, byteCount: byteCount)?.run }
+
     /// The file has only `byteCount` of its listed bytes. The rest is a gap.
     mutating func shorten(to byteCount: Int64) {
         let listed = milliseconds
