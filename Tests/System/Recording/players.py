@@ -130,9 +130,9 @@ def vlc_lumas(path, start, seconds):
 
 def in_vlc(path):
     first = vlc_lumas(path, 0, seek_target(path) - 1)[:1]
-    if path.suffix != ".mp4":
+    if path.suffix == ".mkv":
         return first + vlc_lumas(path, seek_target(path), 0.6)[:1]
-    # VLC 3 seeks in any fragmented MP4 without regard to keyframes, so its picture is right only from the next one on.
+    # VLC 3 seeks in fragmented MP4 and MOV without regard to keyframes, so its picture is right only from the next one on.
     return first + [luma - 20 * 1.5 for luma in vlc_lumas(path, seek_target(path), 1.5)[-1:]]
 
 
