@@ -179,9 +179,13 @@ struct RecordingSurvey {
                 guard !isListed[number], let mark = SegmentMark(of: media[number].path) else { return false }
                 return mark.indexName == name && mark.milliseconds == nil
             }
-            // An earlier one has had nothing to play, and the time of it is in the next file's gap.
-            for number in unlisted { isListed[number] = true }
             let written = last.modificationTime ?? 0
+            for number in unlisted {
+                isListed[number] = true
+                let (path, status) = media[number]
+                guard status.modificationMilliseconds < written else { continue }
+                recording.noteUnplayable(RecordMark(of: path, byteCount: Int64(status.st_size)))
+            }
             let newer = unlisted.filter { media[$0].status.modificationMilliseconds >= written }
             recordings.append(self.recording(of: newer, continuing: recording))
         }

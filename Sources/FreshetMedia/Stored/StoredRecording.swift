@@ -50,6 +50,16 @@ struct StoredRecording {
         return all
     }
 
+    /// An earlier run was cut short in a file with this `mark`, which has had nothing to play. If that was live, the gap
+    /// before the next run shows it.
+    mutating func noteUnplayable(_ mark: RecordMark?) {
+        guard let mark, mark.time == nil, let index = files.lastIndex(where: { $0.run == mark.run }) else {
+            return
+        }
+        let end = files[index].milliseconds
+        files[index].gaps.append(RecordingGap(cause: .cut, from: end, to: end))
+    }
+
     /// Finds the gaps of those `indices` of its files that have no record, by reading them. One that cannot be read is a
     /// gap itself.
     mutating func scan(_ indices: Range<Int>) {

@@ -173,7 +173,8 @@ class Trial:
                 assert excess > -TOLERANCE and (excess < TOLERANCE or self.source == "http"), (gaps, hole)
         # A source that stands still for long ends the segment, and a kill after that cuts nothing.
         if how == "kill" and all(map(is_marked_complete, paths)):
-            assert last >= plan.end - 2, "a file that lacks pictures is marked as complete"
+            # A picture is known to be whole when the next one begins. Behind HLS, FFmpeg's parser waits for one more.
+            assert last >= plan.end - 2 - (self.source == "hls"), f"a file that ends at {last} is marked as complete"
             is_clean = True
         # A crash and the time until the next run are one gap. A programme that is fetched again lacks nothing between.
         is_live = self.source != "hls"
