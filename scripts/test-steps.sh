@@ -194,8 +194,9 @@ step-recording() {
     $folder/power_cut.py "$release_program" 1 100 && $folder/retention.py "$release_program" 1 200 || return
     # In seed 1133, the disk fills within the header of an MP4 fragment. In 5089 and 4715, a run ends just after a cut.
     # In 7146, it fills in two runs, of which the second is short. In 8903, it fills before a segment's first frame.
+    # In 9384, it fills within a row of the index.
     $folder/gaps.py "$release_program" 1 200 || return
-    for seed in 1133 4715 5089 7146 8903; do $folder/gaps.py "$release_program" $seed $seed || return; done
+    for seed in 1133 4715 5089 7146 8903 9384; do $folder/gaps.py "$release_program" $seed $seed || return; done
     for name in players rewind promises files stored inputs day; do $folder/$name.py "$release_program" || return; done
 }
 step-recording-core() {

@@ -61,6 +61,7 @@ final class RecordingDisk {
     private let blockCount = Atomic(0)
     private let fileCount = Atomic(0)
     private let traits = Traits()
+    private let runEnd = RunEnd()
 
     /// Opens the reserved files, takes stock of earlier ones, and starts the threads.
     init(
@@ -111,7 +112,11 @@ final class RecordingDisk {
     var sizeLimit: FileSizeLimit { FileSizeLimit(byteCount: traits.sizeLimit.load(ordering: .relaxed)) }
 
     /// Throws what has failed, once something has. Nothing is written after that.
-    func check() throws(StageError) { if let failure = writes.failure ?? syncs.failure { throw failure } }
+    func check() throws(StageError) {
+        guard let failure = writes.failure ?? syncs.failure else { return }
+        runEnd.noteFailure(finalNumber: ledger.isFinal ? newestMark?.number : nil)
+        throw failure
+    }
 
     /// True when all is written and every complete file is listed, after waiting up to `timeout` for each of these.
     func isDone(waiting timeout: Nanoseconds) -> Bool {
@@ -137,9 +142,11 @@ final class RecordingDisk {
         newestMark = mark
         let file = QueuedFile(
             on: self, canSeek: !isFirst || files.canSeekInFirst, mark: mark, sidecar: sidecar)
-        writes.add { [files, catalog, syncs, report, traits, target = file.target] () throws(StageError) in
+        writes.add {
+            [files, catalog, syncs, report, traits, runEnd, target = file.target] () throws(StageError) in
             let opened = try files.next(at: seconds)
             target.file = opened
+            runEnd.noteOpened(opened.path)
             mark.write(to: opened.descriptorPath)
             traits.sizeLimit.min(opened.findSizeLimit(), ordering: .relaxed)
             if let type = opened.typeThatSyncsWholeFiles {
@@ -193,11 +200,15 @@ final class RecordingDisk {
         file.mark.end = (file.byteCount, duration)
         if isNewest { newestMark = file.mark }
         writes.add {
-            [catalog, syncs, unsynced, target = file.target, rewrites = file.rewrites, mark = file.mark] in
+            [
+                catalog, syncs, unsynced, runEnd, target = file.target, rewrites = file.rewrites,
+                mark = file.mark
+            ] in
             guard let done = target.file.take() else { return }
             unsynced.remove(done)
             // A crash may come before the sync, while the next file is being written.
             mark.write(to: done.descriptorPath)
+            runEnd.noteComplete(done.path, mark: mark)
             target.sidecar?.write(beside: done)
             syncs.add { () throws(StageError) in
                 if !rewrites.isEmpty, target.isSyncedWhileOpen { try done.syncContent() }
