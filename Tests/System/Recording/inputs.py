@@ -18,7 +18,7 @@ from gaps import checksums  # noqa: E402
 from live import DEADLINE_SECONDS, main  # type: ignore[import]  # noqa: E402
 from rewind import log  # type: ignore[attr-defined]  # noqa: E402
 from sources import FRAME_RATE, frames_of  # noqa: E402
-from stored import freshet, show  # type: ignore[attr-defined]  # noqa: E402
+from stored import freshet, picture_times, show  # type: ignore[attr-defined]  # noqa: E402
 
 TCP_REPAIR = 19
 
@@ -26,14 +26,6 @@ TCP_REPAIR = 19
 def ffmpeg(live, line):
     made = live.run("ffmpeg", *line.split())
     assert made.returncode == 0, made.stderr
-
-
-def picture_times(live, *names):
-    times = []
-    for name in names:
-        done = live.run("ffprobe", *"-v error -select_streams v -show_entries packet=pts_time -of csv=p=0".split(), name)
-        times += [float(word.strip(b",")) for word in done.stdout.split()]
-    return [each - min(times) for each in sorted(times)]
 
 
 class Origin(http.server.SimpleHTTPRequestHandler):
@@ -161,6 +153,7 @@ def a_playlist_may_be_spliced_or_start_again(live):
     assert record(live, f"{origin}/hole.m3u8")[0] == 3
 
     def restart(name, former, later, status):
+        notices = log(live).count("has started again")
         publish("live.m3u8", 100, former)
         recorder = live.start(live.program, "record", f"{origin}/live.m3u8", name, "--timeout", "10min")
         live.wait("the recording", lambda: checksums(live.folder / name)[0])
@@ -168,7 +161,7 @@ def a_playlist_may_be_spliced_or_start_again(live):
         count = 2 * FRAME_RATE * len(former + later)
         live.wait("the new segments", lambda: len(checksums(live.folder / name)[0]) > count - 4 * FRAME_RATE)
         publish("live.m3u8", 0, [*later, "#EXT-X-ENDLIST"])
-        assert recorder.wait(DEADLINE_SECONDS) == status, log(live)
+        assert recorder.wait(DEADLINE_SECONDS) == status and log(live).count("has started again") > notices, log(live)
         assert f"{name} is {'incomplete: 1 gap' if status else 'whole'}" in log(live), log(live)
         assert len(picture_times(live, name)) == count
 

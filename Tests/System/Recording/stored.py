@@ -40,6 +40,14 @@ def gap_lines(said):
     return re.findall("^gap at .*", said, re.MULTILINE)
 
 
+def picture_times(live, *names):
+    times = []
+    for name in names:
+        done = live.run("ffprobe", *"-v error -select_streams v -show_entries packet=pts_time -of csv=p=0".split(), name)
+        times += [float(word.strip(b",")) for word in done.stdout.split()]
+    return [each - min(times) for each in sorted(times)]
+
+
 def send(live, sender, seconds):
     count = len(sender.times) + seconds / GOP
     sender.start()
@@ -119,11 +127,6 @@ def a_part_is_copied_from_an_offset(live):
 
 def segments_are_joined_as_they_were(live):
     """The frame rate is constant, or varies from the second segment on, with audio and without."""
-    def times(name):
-        done = live.run("ffprobe", *"-v error -select_streams v -show_entries packet=pts_time -of csv=p=0".split(), name)
-        found = sorted(float(word.strip(b",")) for word in done.stdout.split())
-        return [each - found[0] for each in found]
-
     trials = itertools.product(["", "-f lavfi -i sine=d=40"], [1, 0.5], ["mkv", "mp4"])
     for number, (audio, kept, kind) in enumerate(trials):
         made = live.run("ffmpeg", *f"-y -f lavfi -i testsrc2=s=96x64:r=30000/1001:d=40 {audio} -fps_mode passthrough -g 20 "
@@ -132,7 +135,8 @@ def segments_are_joined_as_they_were(live):
         options = ["--segment", "2s", "--index", f"{number}/i.csv"]
         assert freshet(live, "record", "in.mkv", f"{number}/%03d.{kind}", *options)[0] == 0
         assert freshet(live, "record", str(number), "out.mkv", "--overwrite") == (0, "freshet: out.mkv is whole\n")
-        error = max(abs(a - b) for a, b in zip(times("in.mkv"), times("out.mkv"), strict=True))
+        pairs = zip(picture_times(live, "in.mkv"), picture_times(live, "out.mkv"), strict=True)
+        error = max(abs(a - b) for a, b in pairs)
         assert error < 0.02, (audio, kept, kind, error)
 
 
