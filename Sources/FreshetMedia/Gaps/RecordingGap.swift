@@ -90,6 +90,11 @@ extension RecordingGap {
             to: offset + kept)
     }
 
+    /// The stream was cut short at the `end` of a file.
+    init(cutAt end: Int64, time: Int64?, length: Int64 = 0) {
+        self.init(cause: .cut, time: time, length: length, from: end, to: end)
+    }
+
     /// Reads the fields of a ``word``. A cause of a later release counts as a loss.
     init?(fields: [some StringProtocol]) {
         guard fields.count >= 5, let length = Seconds.milliseconds(fields[1]),

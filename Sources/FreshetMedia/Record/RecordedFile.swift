@@ -19,6 +19,11 @@ package struct RecordedFile: Sendable, Equatable {
     /// When it ends.
     var endTime: Int64? { gaps.time(at: milliseconds, inFileFrom: time) }
 
+    /// The stream was cut short where it ends, and `length` milliseconds are known to be missing.
+    mutating func noteCut(length: Int64 = 0) {
+        gaps.append(RecordingGap(cutAt: milliseconds, time: endTime, length: length))
+    }
+
     /// Its path, duration and size, for a person.
     var summary: String {
         let seconds = (duration.count + 500_000_000) / 1_000_000_000

@@ -109,11 +109,6 @@ final class RecordingCatalog {
         restart = gap
     }
 
-    /// Gives the last file the gaps of `mark`, which has more of them now.
-    func amendLast(by mark: RecordMark) {
-        if let last, last.modificationTime != nil { mark.write(to: last.path) }
-    }
-
     /// Lists a complete file that has this `record`, once it is on the disk.
     func add(
         _ file: FileOutput, mark record: RecordMark, startMicroseconds: Int64, durationMicroseconds: Int64
@@ -227,10 +222,7 @@ final class RecordingCatalog {
             path: file.path, byteCount: Int64(status.st_size), duration: .milliseconds(duration),
             time: record?.time,
             gaps: record?.gaps ?? scanned?.gaps ?? [], hasRecord: true)
-        if record?.end == nil {
-            repaired.gaps.append(
-                RecordingGap(cause: .cut, time: repaired.endTime, from: duration, to: duration))
-        }
+        if record?.end == nil { repaired.noteCut() }
         record?.gaps = repaired.gaps
         record?.end = (repaired.byteCount, duration)
         record?.write(to: file.path)

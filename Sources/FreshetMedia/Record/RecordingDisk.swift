@@ -189,7 +189,7 @@ final class RecordingDisk {
     func enterLastGaps() {
         guard ledger.hasEntries, var mark = newestMark, let end = mark.end else { return }
         _ = ledger.enter(into: &mark, at: end.duration, isAtEnd: true)
-        writes.add { [syncs, catalog] in syncs.add { catalog.amendLast(by: mark) } }
+        writes.add { [runEnd] in runEnd.amend(by: mark) }
     }
 
     /// Has `file` synced and listed. Nothing more may be written to it.

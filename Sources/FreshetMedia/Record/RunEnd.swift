@@ -2,12 +2,14 @@ import FreshetCore
 import Glibc
 import Synchronization
 
-/// Knows the files with which a run of the recorder would end, so that a disk that fails between two of them leaves a gap.
-/// A file that has bytes and is not complete shows that by itself.
+/// Enters the gaps that follow a run's last complete file into its mark, since the index has its row already.
+/// A file that has bytes and is not complete shows by itself that the run was cut short.
 final class RunEnd: Sendable {
     private struct State {
         var complete: (path: String, mark: RecordMark)?
         var openPaths: Set<String> = []
+
+        func amend(by mark: RecordMark) { if let complete { mark.write(to: complete.path) } }
     }
 
     private let state = Mutex(State())
@@ -21,14 +23,18 @@ final class RunEnd: Sendable {
         }
     }
 
+    /// The last complete file has this `mark` now, with more gaps.
+    func amend(by mark: RecordMark) { state.withLock { $0.amend(by: mark) } }
+
     /// The disk has failed. Nothing is missing if the file with `finalNumber` is complete.
     func noteFailure(finalNumber: Int?) {
-        let (complete, openPaths) = state.withLock { ($0.complete.take(), $0.openPaths) }
-        guard let complete, let end = complete.mark.end?.duration, complete.mark.number != finalNumber,
-            openPaths.allSatisfy({ stat.of($0)?.st_size ?? 0 == 0 })
-        else { return }
-        var mark = complete.mark
-        mark.gaps.append(RecordingGap(cause: .cut, time: mark.time(at: end), from: end, to: end))
-        mark.write(to: complete.path)
+        state.withLock { state in
+            defer { state.complete = nil }
+            guard var mark = state.complete?.mark, let end = mark.end?.duration, mark.number != finalNumber,
+                state.openPaths.allSatisfy({ stat.of($0)?.st_size ?? 0 == 0 })
+            else { return }
+            mark.gaps.append(RecordingGap(cutAt: end, time: mark.time(at: end)))
+            state.amend(by: mark)
+        }
     }
 }

@@ -169,24 +169,23 @@ struct RecordingSurvey {
         for index in indexes {
             var recording = listedFiles(of: index)
             guard let last = recording.files.last else { continue }
-            // An outage at the end of a run is known only after the last row is written.
-            let marked = RecordMark(of: last.path, byteCount: last.byteCount)?.gaps ?? []
-            recording.files[recording.files.count - 1].gaps += marked.filter { gap in
-                gap.from >= last.milliseconds && !last.gaps.contains { $0.from == gap.from }
-            }
+            recording.addGapsAfterRows()
             let name = Self.ending(of: index, partCount: 1)
             let unlisted = media.indices.filter { number in
                 guard !isListed[number], let mark = SegmentMark(of: media[number].path) else { return false }
                 return mark.indexName == name && mark.milliseconds == nil
             }
             let written = last.modificationTime ?? 0
+            var newer: [Int] = []
             for number in unlisted {
                 isListed[number] = true
                 let (path, status) = media[number]
-                guard status.modificationMilliseconds < written else { continue }
-                recording.noteUnplayable(RecordMark(of: path, byteCount: Int64(status.st_size)))
+                if status.modificationMilliseconds < written {
+                    recording.noteUnplayable(RecordMark(of: path, byteCount: Int64(status.st_size)))
+                } else {
+                    newer.append(number)
+                }
             }
-            let newer = unlisted.filter { media[$0].status.modificationMilliseconds >= written }
             recordings.append(self.recording(of: newer, continuing: recording))
         }
     }

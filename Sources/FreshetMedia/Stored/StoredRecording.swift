@@ -35,14 +35,14 @@ struct StoredRecording {
         for file in files {
             for gap in file.gaps where offset + gap.to > 0 || [.loss, .segment, .cut].contains(gap.cause) {
                 // A file is cut short when its recorder stops. Just after a cut, two files of one run are open.
-                let isOfSameRun = gap.cause == .cut && gap.from > 0 && cutRun != nil && cutRun == file.run
-                let reach = isOfSameRun ? FrameRecording.longestLag / 1000 : 0
+                let run = gap.cause == .cut ? file.run : nil
+                let reach = gap.from > 0 && run != nil && run == cutRun ? FrameRecording.longestLag / 1000 : 0
                 if gap.cause == .restart || gap.cause == .cut, let last = all.last, last.gap.cause == .cut,
                     last.offset + last.gap.to + reach >= offset + gap.from
                 {
                     all.removeLast()
                 }
-                if gap.cause == .cut { cutRun = file.run }
+                if gap.cause == .cut { cutRun = run }
                 all.append((gap, file.path, offset))
             }
             offset += file.milliseconds
@@ -56,8 +56,19 @@ struct StoredRecording {
         guard let mark, mark.time == nil, let index = files.lastIndex(where: { $0.run == mark.run }) else {
             return
         }
-        let end = files[index].milliseconds
-        files[index].gaps.append(RecordingGap(cause: .cut, from: end, to: end))
+        files[index].noteCut()
+    }
+
+    /// Adds the gaps at the ends of runs, which are known only after a file is listed. Between two live files, the gap
+    /// before the later one has them.
+    mutating func addGapsAfterRows() {
+        for (index, file) in files.enumerated()
+        where files[index...].prefix(2).count(where: { $0.time != nil }) < 2 {
+            let marked = RecordMark(of: file.path, byteCount: file.byteCount)?.gaps ?? []
+            files[index].gaps += marked.filter { gap in
+                gap.from >= file.milliseconds && !file.gaps.contains { $0.from == gap.from }
+            }
+        }
     }
 
     /// Finds the gaps of those `indices` of its files that have no record, by reading them. One that cannot be read is a
@@ -134,7 +145,7 @@ extension RecordedFile {
         let end = min(listed, (try? FileScan().read(path).milliseconds) ?? 0)
         (self.byteCount, duration) = (byteCount, .milliseconds(end))
         gaps.removeAll { $0.from > end }
-        gaps.append(RecordingGap(cause: .cut, time: endTime, length: listed - end, from: end, to: end))
+        noteCut(length: listed - end)
     }
 
     /// The file at `path` as its `mark` describes it. One that is not complete ends with its last write, and is cut short
@@ -150,8 +161,6 @@ extension RecordedFile {
         let isRead = written == nil || byteCount < 16 << 20
         let end = (isRead ? try? FileScan().read(path).milliseconds : nil) ?? written ?? 0
         duration = .milliseconds(end)
-        if !WriterLock.isHeld(path: path) {
-            gaps.append(RecordingGap(cause: .cut, time: endTime, from: end, to: end))
-        }
+        if !WriterLock.isHeld(path: path) { noteCut() }
     }
 }

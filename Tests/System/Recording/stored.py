@@ -238,6 +238,16 @@ def damaged_segments_are_gaps(live):
     assert status == 3 and len(gap_lines(said)) == 1 and "before other/6.ts" in said, said
 
 
+def a_cut_between_segments_outlasts_the_next_run(live):
+    """The name of the tenth segment is too long for the file system."""
+    show(live, "in.ts", 12)
+    options = ["--segment", "1s", "--index", "tv/i.csv"]
+    assert freshet(live, "record", "in.ts", f"tv/{'a' * 251}%01d.ts", *options)[0] == 1
+    assert freshet(live, "record", "in.ts", "tv/b%01d.ts", *options)[0] == 0
+    status, said = freshet(live, "check", "tv")
+    assert status == 3 and len(gap_lines(said)) == 1 and "at 0:00:09: the stream was cut short" in said, said
+
+
 def a_time_names_one_moment(live):
     """Two days have files of the same name and size. On the second, summer time ends at 01:00 UTC."""
     show(live, "in.ts", 4)
@@ -353,4 +363,5 @@ if __name__ == "__main__":
                    damaged_segments_are_gaps, a_time_names_one_moment, segments_of_audio_have_their_lengths,
                    a_channel_tells_its_gaps, a_new_limit_does_not_interrupt_the_recording,
                    an_unclear_limit_refuses_only_its_channel, segments_are_joined_as_they_were,
-                   what_a_copy_lacks_is_a_gap_in_its_place, a_backup_is_an_outage_to_the_end]))
+                   what_a_copy_lacks_is_a_gap_in_its_place, a_backup_is_an_outage_to_the_end,
+                   a_cut_between_segments_outlasts_the_next_run]))
