@@ -1,3 +1,4 @@
+internal import FreshetMedia
 internal import FreshetWire
 
 /// Takes a fragmented MP4 apart as it is written (ISO/IEC 14496-12): the header (ftyp, moov), then pieces of
@@ -28,19 +29,17 @@ final class MP4Boxes {
         guard bytes.count + more.count <= pieceByteLimit else { return false }
         bytes.append(contentsOf: more)
         while bytes.count - boxStart >= 8 {
-            let (size, kind) = bytes.withUnsafeBytes { all in
-                let span = RawSpan(_unsafeBytes: all)
-                return (Int(span.uint32(at: boxStart)), span.uint32(at: boxStart + 4))
-            }
+            let box = bytes.withUnsafeBytes { BoxHeader(RawSpan(_unsafeBytes: $0).uint64(at: boxStart)) }
+            let size = Int(box.size)
             // Sizes of 64 bits, or "to the end", are not written into fragments.
             guard size >= 8, size <= pieceByteLimit else { return false }
             guard bytes.count - boxStart >= size else { break }
             boxStart += size
-            if !hasHeader, kind == MP4Boxes.moov {
+            if !hasHeader, box.kind == .movie {
                 hasHeader = true
                 bytes.withUnsafeBytes { videoTrack = MP4Boxes.videoTrack(in: RawSpan(_unsafeBytes: $0)) }
                 body(.header(take()))
-            } else if hasHeader, kind == MP4Boxes.mdat {
+            } else if hasHeader, box.kind == .mediaData {
                 let piece = take()
                 let isStart = piece.withUnsafeBytes { isKeyframe(RawSpan(_unsafeBytes: $0)) }
                 body(.fragment(piece, isStart: isStart))
@@ -58,24 +57,18 @@ final class MP4Boxes {
 
     // MARK: Inside
 
-    private static let moov = code("moov")
-    private static let mdat = code("mdat")
-    private static let moof = code("moof")
-    private static let traf = code("traf")
-    private static let trak = code("trak")
-
-    private static func code(_ name: StaticString) -> UInt32 {
-        name.withUTF8Buffer { $0.reduce(0) { $0 << 8 | UInt32($1) } }
-    }
+    /// The handler type `vide`.
+    private static let videoHandler: UInt32 = 0x7669_6465
 
     /// The range of the content of each box of `kind` in `range`.
-    private static func boxes(_ kind: UInt32, _ span: RawSpan, _ range: Range<Int>) -> [Range<Int>] {
+    private static func boxes(_ kind: BoxHeader.Kind, _ span: RawSpan, _ range: Range<Int>) -> [Range<Int>] {
         var found: [Range<Int>] = []
         var offset = range.lowerBound
         while offset + 8 <= range.upperBound {
-            let size = Int(span.uint32(at: offset))
+            let box = BoxHeader(span.uint64(at: offset))
+            let size = Int(box.size)
             guard size >= 8, offset + size <= range.upperBound else { break }
-            if span.uint32(at: offset + 4) == kind { found.append(offset + 8..<offset + size) }
+            if box.kind == kind { found.append(offset + 8..<offset + size) }
             offset += size
         }
         return found
@@ -83,12 +76,12 @@ final class MP4Boxes {
 
     /// The number of the first video track (tkhd §8.3.2, hdlr §8.4.3).
     private static func videoTrack(in span: RawSpan) -> UInt32? {
-        for movie in boxes(moov, span, 0..<span.byteCount) {
-            for track in boxes(trak, span, movie) {
-                guard let header = boxes(code("tkhd"), span, track).first, header.count >= 24,
-                    let media = boxes(code("mdia"), span, track).first,
-                    let handler = boxes(code("hdlr"), span, media).first, handler.count >= 12,
-                    span.uint32(at: handler.lowerBound + 8) == code("vide")
+        for movie in boxes(.movie, span, 0..<span.byteCount) {
+            for track in boxes(.track, span, movie) {
+                guard let header = boxes(.trackHeader, span, track).first, header.count >= 24,
+                    let media = boxes(.media, span, track).first,
+                    let handler = boxes(.handler, span, media).first, handler.count >= 12,
+                    span.uint32(at: handler.lowerBound + 8) == videoHandler
                 else { continue }
                 let isLong = span.uint8(at: header.lowerBound) == 1
                 return span.uint32(at: header.lowerBound + (isLong ? 20 : 12))
@@ -101,11 +94,11 @@ final class MP4Boxes {
     /// (tfhd §8.8.7, trun §8.8.8).
     private func isKeyframe(_ span: RawSpan) -> Bool {
         guard let videoTrack else { return true }
-        for fragment in MP4Boxes.boxes(MP4Boxes.moof, span, 0..<span.byteCount) {
-            for track in MP4Boxes.boxes(MP4Boxes.traf, span, fragment) {
-                guard let header = MP4Boxes.boxes(MP4Boxes.code("tfhd"), span, track).first,
+        for fragment in MP4Boxes.boxes(.fragment, span, 0..<span.byteCount) {
+            for track in MP4Boxes.boxes(.trackFragment, span, fragment) {
+                guard let header = MP4Boxes.boxes(.trackFragmentHeader, span, track).first,
                     header.count >= 8, span.uint32(at: header.lowerBound + 4) == videoTrack,
-                    let run = MP4Boxes.boxes(MP4Boxes.code("trun"), span, track).first, run.count >= 8
+                    let run = MP4Boxes.boxes(.trackRun, span, track).first, run.count >= 8
                 else { continue }
                 guard let flags = MP4Boxes.firstFlags(span, header, run) else { return true }
                 // sample_is_non_sync_sample

@@ -33,7 +33,7 @@ struct CutShortFile: ~Copyable {
         var whole = end
         if head[0] == TSPacket.syncByte {
             whole -= end % Int64(TSPacket.byteCount)
-        } else if box(at: 0).kind == .fileType {
+        } else if BoxHeader(head.span.bytes.uint64(at: 0)).kind == .fileType {
             whole = endOfFragments(before: end)
         } else if head.span.bytes.uint32(at: 0) == CutShortFile.ebml {
             let found = findClusters(before: end)
