@@ -12,13 +12,9 @@ struct EntryHead {
     let format: MediaFormat
     /// What has ended the entry behind these events.
     let failure: StageError?
-    private let isSegment: Bool
-    private let segmentMilliseconds: Int64?
 
-    /// Reads the head of the entry at `location`. Throws if that has no frame. The files of a recording have
-    /// `segmentLengths`.
-    init(of reader: FrameReader, location: String, segmentLengths: [String: Int64]? = nil) throws(StageError)
-    {
+    /// Reads the head of the entry at `location`. Throws if that has no frame.
+    init(of reader: FrameReader, location: String) throws(StageError) {
         var events: [FrameEvent] = []
         var failure: StageError?
         do { try EntryHead.read(reader, into: &events) } catch { failure = error }
@@ -29,9 +25,6 @@ struct EntryHead {
         self.events = events
         self.format = format
         self.failure = failure
-        isSegment = segmentLengths != nil
-        // The clock of MPEG-TS does not begin at zero.
-        segmentMilliseconds = format.medium.mayJump ? nil : segmentLengths?[location]
     }
 
     /// Says that the video does not continue the entry before. HEVC decoders would else mix up the pictures of both.
@@ -48,8 +41,6 @@ struct EntryHead {
     /// When its video and its audio start. The entry before it has the `former` tracks.
     func start(after former: some Sequence<MediaTrack>) -> PlaylistClock.Start {
         var start = PlaylistClock.Start()
-        start.isSegment = isSegment
-        start.length = segmentMilliseconds.map { $0 * (MediaTime.ticksPerSecond / 1000) }
         for case .frame(let sample) in events where format.tracks[sample.track].movesClock {
             let track = format.tracks[sample.track]
             let shown = track.ticks(sample.packet.pointee.pts)

@@ -35,13 +35,16 @@ struct EntryJoiner {
 
     /// Ends the last entry, and begins the one with `head`. Music may get a `cover`. The tracks of a file that `isLocal`
     /// are interleaved by their times.
-    mutating func begin(with head: EntryHead, cover: StillVideo?, isLocal: Bool) throws(StageError) {
+    mutating func begin(
+        with head: EntryHead, segment: PlaylistClock.Segment?, cover: StillVideo?, isLocal: Bool
+    ) throws(StageError) {
         try finishEntry()
         timeline = Timeline()
         fillsPauses = tracks.mode == .steady && isLocal
         let videoEnd = clock.videoEnd
-        entryStart = clock.begin(
-            head.start(after: format.tracks.dropLast(layout.copies.count)), after: audio.end)
+        var start = head.start(after: format.tracks.dropLast(layout.copies.count))
+        start.segment = segment
+        entryStart = clock.begin(start, after: audio.end)
         // The pictures keep their rhythm, unless the entry before has had audio for much longer than video.
         let coverStart = videoEnd.flatMap { entryStart - $0 <= 2 * AudioJoiner.reach ? $0 : nil }
         self.cover = cover.map { CoverTrack($0, start: coverStart ?? entryStart) }

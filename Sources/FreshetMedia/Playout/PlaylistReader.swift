@@ -120,8 +120,7 @@ final class PlaylistReader: FrameReader {
 
     private func open(_ entry: PlaylistWalk.Entry) throws(StageError) {
         let reader = try reader(of: entry)
-        let head = try EntryHead(
-            of: reader, location: entry.playing.location, segmentLengths: opener.options.segmentLengths)
+        let head = try EntryHead(of: reader, location: entry.playing.location)
         let format = head.format
         let place =
             walk.isSingleFile ? "the input" : "entry \(entry.playing.number) of \(entry.playing.count)"
@@ -136,7 +135,11 @@ final class PlaylistReader: FrameReader {
         playing.position = playing.position - .microseconds(format.medium.prerollMicroseconds)
         begin(playing, at: played)
         passHasFrames = true
-        try joiner.begin(with: head, cover: cover, isLocal: entry.isLocal)
+        // The clock of MPEG-TS does not begin at zero.
+        let segment = opener.options.segmentLengths.map {
+            PlaylistClock.Segment(milliseconds: format.medium.mayJump ? nil : $0[playing.location])
+        }
+        try joiner.begin(with: head, segment: segment, cover: cover, isLocal: entry.isLocal)
         // The frames that came before a failure are good.
         if let failure = head.failure { return try walk.noteFailure(failure) }
         self.reader = reader

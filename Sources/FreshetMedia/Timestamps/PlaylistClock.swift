@@ -16,11 +16,18 @@ struct PlaylistClock {
         var isAudioJoined = true
         /// True when the entry is coded like the one before.
         var isAlike = false
-        /// True for a segment of a recording, and how far its clock's zero is from that of the next one, if that is known.
-        var isSegment = false
-        var length: Int64?
+        /// `nil` unless the entry is part of a recording.
+        var segment: Segment?
 
         var earliest: Int64? { [video, audio].compactMap { $0 }.min() }
+    }
+
+    /// A file of a recording.
+    struct Segment {
+        /// How far its clock's zero is from that of the next one, if that is known.
+        let length: Int64?
+
+        init(milliseconds: Int64?) { length = milliseconds.map { $0 * (MediaTime.ticksPerSecond / 1000) } }
     }
 
     /// One track of an entry may begin so long before another of the last entry ends, as in the segments of a recording.
@@ -54,7 +61,7 @@ struct PlaylistClock {
         videoEnd = nil
         lastDecode = [:]
         isPastJoin = false
-        length = start.length
+        length = start.segment?.length
         return earliest + offset
     }
 
@@ -67,8 +74,10 @@ struct PlaylistClock {
                 least = max(byAudio ?? .min, whole - PlaylistClock.overlapLimit)
             }
             // Without audio, only the length of a segment tells how long its last picture is shown.
-            if let length, start.length != nil, start.audio == nil { least = max(least, offset + length) }
-            let reach = start.isSegment ? PlaylistClock.roundingLimit : AudioJoiner.reach
+            if let length, start.segment?.length != nil, start.audio == nil {
+                least = max(least, offset + length)
+            }
+            let reach = start.segment != nil ? PlaylistClock.roundingLimit : AudioJoiner.reach
             if least - (videoEnd - video) <= (start.isAudioJoined ? reach : 0) { least = videoEnd - video }
         }
         // AVI counts whole frames, and a rounded offset would move its video against its audio.
