@@ -78,7 +78,9 @@ final class TransportStreamDemuxer: FrameReader {
         } else {
             try reader.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
         }
-        if reader.hasUndecodableVideo { gaps.take()?.report(.loss, before: .zero, length: .zero) }
+        if gaps != nil, reader.hasUndecodableVideo {
+            gaps.take()?.report(.loss, before: .zero, length: .zero)
+        }
         events = reader.popEvents()[...]
         // A silence of the input is no stall of its frames.
         frameless = events.isEmpty ? frameless.map { $0 + min(wait, .seconds(1)) } : .zero

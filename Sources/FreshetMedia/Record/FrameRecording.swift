@@ -170,14 +170,15 @@ final class FrameRecording: FrameWriter {
         let hasLength = options.segmentMicroseconds > 0 && !options.isAligned
         let due = min(part.cutRequest ?? .max, hasLength ? part.start + options.segmentMicroseconds : .max)
         // A file ends with its last frame, so it would lose the length of a still screen before the cut.
-        if decode >= due, part.stillEnd == nil, followsStill(at: decode, in: part) { part.stillEnd = decode }
+        if decode >= due, part.stillEnd == nil, decode - part.end > 1_000_000, mayBeStill {
+            part.stillEnd = decode
+        }
         let earliest = max(due, part.stillEnd.map { $0 + 1 } ?? due)
         return decode - (sample.isKeyframe ? 0 : FrameRecording.keyframeTimeout) >= earliest
     }
 
-    private func followsStill(at decode: Int64, in part: MuxedFile) -> Bool {
-        decode - part.end > 1_000_000 && !format.tracks.contains(where: \.isAudio)
-    }
+    /// Without audio, a picture lasts until the next one, however late that is.
+    private var mayBeStill: Bool { !format.tracks.contains(where: \.isAudio) }
 
     /// False for a picture that is left out, since it cannot be decoded.
     private func isDecodable(_ sample: Sample) -> Bool {
@@ -252,7 +253,7 @@ final class FrameRecording: FrameWriter {
     /// Opens the next segment. Older ones than `part` are completed, unless a running video is still written to them.
     private func cut(after part: MuxedFile, at decode: Int64) throws(StageError) -> MuxedFile {
         // The last picture is shown until the cut.
-        if !format.tracks.contains(where: \.isAudio) { part.end = max(part.end, decode) }
+        if mayBeStill { part.end = max(part.end, decode) }
         try completeBeforeCut()
         let next = try open(
             at: decode,
