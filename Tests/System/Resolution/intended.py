@@ -7,6 +7,7 @@ import re
 HELP = [
     (".*", r". --(no-)?overwrite ", "every command keeps a file that exists, unless it has --overwrite"),
     (r".*record.*", r"\+ (--start |freshet record .* --start )", "record has --start"),
+    (".*", r"- DURATION .*(keep|rewind)|\+ DURATION (?!.*(keep|rewind))", "a limit of retention needs a clear unit"),
     (".*", r". --timeout ", "a source that is reopened has a timeout by default"),
     ("channel-media.json5", r"\+ --demux.reopens", "a source that is reopened has a timeout by default"),
     (r"(pipelines/)?seed(.json5)?", "- --verbose ", "the short help has one screen, and --overwrite takes a line"),
