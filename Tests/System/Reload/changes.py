@@ -213,11 +213,11 @@ CHANNEL = [
 # No probe tells the two values of these apart. Most show only in timing, under loss, or over hours. So a reload must also
 # count their channel as changed, which it does when it has replaced the stages.
 UNSEEN = {"a." + name for name in """
-    audio-rate backup-after batch bridge cache-size children congestion duration fallback fec format from heal heal-for
-    history island latency linger live multicast no-forward pace quality reconnect repair sdp segment serve-rate site
-    smoothing speed standby stay timeout transport uplink record.audio-rate record.duration record.format record.segment
-    segment-align record.segment-align
-    record.size record.streams record.transcode record.video-rate""".split()}
+    audio-rate backup-after batch bridge cache-keep cache-size children congestion duration fallback fec format from heal
+    heal-for history island latency linger live multicast no-forward pace quality reconnect repair sdp segment serve-rate
+    site smoothing speed standby stay timeout transport uplink record.audio-rate record.duration record.format
+    record.segment segment-align record.segment-align record.size record.streams record.transcode
+    record.video-rate""".split()}
 # No probe sees these either, and they replace no stage.
 UNSEEN_LIMITS = {"a.http-buffer", "a.rewind-from", "sites.x.uplink"}
 
