@@ -104,7 +104,8 @@ class BlockRun:
             raise terminal.failure(f"does not print {expected}")
 
     def await_recording(self, pattern: str) -> None:
-        self.reaches(lambda: self.outputs[pattern].has_ended() or outcomes.is_written(pattern))
+        # The first few packets of MPEG-TS can pass for audio alone, long before a keyframe has come.
+        self.reaches(lambda: self.outputs[pattern].has_ended() or outcomes.is_written(pattern, frame_count=40))
 
     def stop(self) -> None:
         # Receivers first: to them a source that stops can be an error.

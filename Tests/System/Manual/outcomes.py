@@ -22,19 +22,21 @@ def missing_files(text: str) -> list[str]:
     return [re.sub(r"(%\d*\w)+", "*", name) for name in names if not os.path.exists(name)]
 
 
-def decodes(location: str, machine: str = machines.SERVER) -> bool:
-    """Whether FFmpeg gets a frame from the first track, which is the video if there is any."""
+def decodes(location: str, machine: str = machines.SERVER, frame_count: int = 1) -> bool:
+    """Whether FFmpeg gets so many frames from the first track, which is the video if there is any."""
     command = machines.on(
-        machine, "ffmpeg", "-v", "quiet", "-analyzeduration", "2M", "-i", location, "-frames:0", "1", "-f", "framecrc", "-")
+        machine, "ffmpeg", "-v", "quiet", "-analyzeduration", "2M", "-i", location, "-frames:0", str(frame_count),
+        "-f", "framecrc", "-")
     try:
         ended = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT_SECONDS)
     except subprocess.TimeoutExpired:
         return False
-    return b"\n0," in ended.stdout
+    return ended.stdout.count(b"\n0,") >= frame_count
 
 
-def is_written(pattern: str) -> bool:
-    return any(os.path.getsize(path) and (not path.endswith(MEDIA) or decodes(path)) for path in glob.glob(pattern))
+def is_written(pattern: str, frame_count: int = 1) -> bool:
+    return any(os.path.getsize(path) and (not path.endswith(MEDIA) or decodes(path, frame_count=frame_count))
+               for path in glob.glob(pattern))
 
 
 def fetch(machine: str, url: str, *options: str, limit: int = -1) -> str:
