@@ -103,7 +103,8 @@ def an_upgrade_keeps_the_recording(machine):
         whole = f"ffmpeg -v quiet -nostdin -i {path} -map 0:v -c copy -frames {count - 1} -f mpegts -"
         decoding = subprocess.getstatusoutput(f"{whole} | ffmpeg -v error -i - -f null -")
         assert count == 1 or decoding == (0, ""), (path, decoding)
-    assert machine.journal("--priority warning") == ""
+    warnings = machine.journal("--priority warning").splitlines()
+    assert len(warnings) == 1 and re.search("incomplete: 1 gap.*the recorder did not run$", warnings[0]), warnings
 
 
 def start_and_reload_fail_with_the_reason(machine):
