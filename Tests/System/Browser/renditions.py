@@ -159,8 +159,11 @@ def members(company):
     parent.takes("source", "tree")
     grouped.takes("source", "group")
     sender.send_signal(signal.SIGINT)
-    for process in [sender] + [each.process for each in [parent, grouped, pinned, *others]]:
+    for process in [sender] + [each.process for each in [pinned, *others]]:
         assert process.wait(60) == 0, company.log()
+    # A link that becomes slow can lose packets before its viewer has changed.
+    for slowed in parent, grouped:
+        assert slowed.process.wait(60) == (3 if "packets lost" in slowed.log() else 0), slowed.log()
     went_down_and_up(parent)
     went_down_and_up(grouped)
     assert {height for _, height in frames(pinned.path)} == {120}
@@ -218,7 +221,7 @@ def cluster(company):
     assert viewer.stats()["rendition"] == "90p"
     sender.kill()
     company.start(words[:-1] + ["120p:500k"])
-    assert viewer.process.wait(90) == 1 and "--quality takes auto, source, 120p" in viewer.log()
+    assert viewer.process.wait(90) == 3 and "--quality takes auto, source, 120p" in viewer.log()
 
 
 def channel(company):
