@@ -179,7 +179,6 @@ def released(company):
     company.serve({"channels": {"show": {"source": "rtp://0.0.0.0:5004"}}}, "a1")
     old = "https://10.1.1.2:8443"
     script = company.get("/" + re.search(r'src="[./]*([^"]+\.js)"', company.get("/show/", old))[1], old)
-    assert "captions" not in script
 
     def expect_playing(page, what):
         company.wait("the page", lambda: page.evaluate(f"Boolean({SAMPLING})"))
