@@ -28,11 +28,11 @@ final class MP4Boxes {
     func append(_ more: UnsafeRawBufferPointer, _ body: (Piece) -> Void) -> Bool {
         guard bytes.count + more.count <= pieceByteLimit else { return false }
         bytes.append(contentsOf: more)
-        while bytes.count - boxStart >= 8 {
+        while bytes.count - boxStart >= BoxHeader.byteCount {
             let box = bytes.withUnsafeBytes { BoxHeader(RawSpan(_unsafeBytes: $0).uint64(at: boxStart)) }
             let size = Int(box.size)
             // Sizes of 64 bits, or "to the end", are not written into fragments.
-            guard size >= 8, size <= pieceByteLimit else { return false }
+            guard size >= BoxHeader.byteCount, size <= pieceByteLimit else { return false }
             guard bytes.count - boxStart >= size else { break }
             boxStart += size
             if !hasHeader, box.kind == .movie {
@@ -64,11 +64,11 @@ final class MP4Boxes {
     private static func boxes(_ kind: BoxHeader.Kind, _ span: RawSpan, _ range: Range<Int>) -> [Range<Int>] {
         var found: [Range<Int>] = []
         var offset = range.lowerBound
-        while offset + 8 <= range.upperBound {
+        while offset + BoxHeader.byteCount <= range.upperBound {
             let box = BoxHeader(span.uint64(at: offset))
             let size = Int(box.size)
-            guard size >= 8, offset + size <= range.upperBound else { break }
-            if box.kind == kind { found.append(offset + 8..<offset + size) }
+            guard size >= BoxHeader.byteCount, offset + size <= range.upperBound else { break }
+            if box.kind == kind { found.append(offset + BoxHeader.byteCount..<offset + size) }
             offset += size
         }
         return found
